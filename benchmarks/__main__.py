@@ -17,6 +17,7 @@ from benchmarks.eviction import eviction_rows
 from benchmarks.fixtures import fixture_rows
 from benchmarks.grading import grading_rows
 from benchmarks.lessons import lesson_rows, rerun_rows
+from benchmarks.own_questions import own_question_rows
 from benchmarks.page import page_rows, returning_rows
 from benchmarks.persistence import persistence_rows
 from benchmarks.proxy import proxy_rows
@@ -51,6 +52,7 @@ BENCHMARKS = {
     "lessons": lesson_rows,
     "reruns": rerun_rows,
     "grading": grading_rows,
+    "own-questions": own_question_rows,
     "build": build_rows,
 }
 # `build` replaces the built website, so it runs only on request.

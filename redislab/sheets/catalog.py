@@ -7,6 +7,8 @@ a new edition. The modules of edition N are in the subpackage `editionN`.
 
 from __future__ import annotations
 
+import re
+import unicodedata
 from dataclasses import dataclass
 from importlib import import_module
 
@@ -84,6 +86,14 @@ class CatalogEntry:
         by_name = {each.name: each for each in vars(module).values() if isinstance(each, Question)}
         return tuple(by_name[name] for name in self.editions[number - 1])
 
+    def points(self, edition: int | None = None) -> dict[str, int]:
+        """Return the points of each question of an edition, by name and in order."""
+        return {each.name: each.points for each in self.questions(edition)}
+
+    def origin(self, question: str) -> str:
+        """Return the name of the sheet that defines a question."""
+        return self.name
+
 
 SHEETS = {
     each.name: each
@@ -149,12 +159,19 @@ SHEETS = {
 }
 
 
-def find_sheet(name: str) -> CatalogEntry:
-    """Look up a sheet by name: "3", "sheet 3" or "sentinel".
+def own_name(text: str) -> str:
+    """Return the name of an instructor's sheet as files and tables have it: "week-5"."""
+    return "-".join(re.findall(r"[^\W_]+", unicodedata.normalize("NFKC", text).casefold()))
+
+
+def find_sheet(name: str, own: CatalogEntry | None = None) -> CatalogEntry:
+    """Look up a sheet by name: "3", "sheet 3", "sentinel", or that of the instructor's `own`.
 
     Raises:
         ValueError: There is no such sheet. The message lists the available ones.
     """
+    if own is not None and own_name(name) == own.name:
+        return own
     word = str(name).strip().casefold().removeprefix("sheet").strip(" -_")
     for each in SHEETS.values():
         if word in {each.name, each.file, each.title.casefold()}:

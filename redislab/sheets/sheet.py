@@ -7,9 +7,10 @@ import html
 import logging
 import sys
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, redirect_stderr
 from dataclasses import dataclass
+from random import Random
 from types import SimpleNamespace
 from typing import Any
 
@@ -24,12 +25,13 @@ from redislab.i18n import (
 )
 from redislab.i18n.typed_text import unusual_character
 from redislab.sheets.bridge.messages import as_sentence, describe_error
-from redislab.sheets.catalog import find_sheet
+from redislab.sheets.catalog import CatalogEntry, find_sheet
 from redislab.sheets.disclosure import disclose, undisclosed
 from redislab.sheets.parsing.forms import BlankAnswerError, Choice, FormError, Text
 from redislab.sheets.parsing.pasted_text import trailing_comment_advice
 from redislab.sheets.questions import Question, Solution, Verdict
 from redislab.sheets.seeds import SAMPLE, Draw
+from redislab.sheets.selection import Selection, select
 from redislab.sheets.translation import available_language
 from redislab.worlds.address_plans import LOOPBACK, using_plan
 
@@ -107,6 +109,8 @@ class Sheet:
         edition: The edition of the questions. None means the newest.
         language: The language of the feedback, such as "zh". None means the current language.
             Earlier editions are in English, and so is a language that has no translation.
+        include: Makes it an instructor's own sheet, which begins with these of our questions, such
+            as "5.1 to 5.4, 7.5", or "" for none.
 
     Attributes:
         entry: The sheet's entry in the catalog.
@@ -122,17 +126,21 @@ class Sheet:
 
     def __init__(
         self,
-        name: str,
+        name: str | CatalogEntry,
         *,
         student: str = SAMPLE,
         seed: str = SAMPLE,
         edition: int | None = None,
         language: str | None = None,
+        include: str | Iterable[str] | None = None,
     ) -> None:
         from redislab import redis_adapter  # here, because importing redis-py takes a while
 
         redis_adapter.require("an exercise sheet")  # its answers depend on how clients retry
-        self.entry = find_sheet(name)
+        if isinstance(name, CatalogEntry):
+            self.entry = name
+        else:
+            self.entry = find_sheet(name) if include is None else select(name, include)
         self.student = student
         self.seed = seed
         self.edition = self.entry.edition if edition is None else edition
@@ -143,6 +151,8 @@ class Sheet:
         self._solved: dict[str, Solution] = {}
 
     def __repr__(self) -> str:
+        if isinstance(self.entry, Selection):  # it doesn't know the instructor's questions
+            return f"<Sheet {self.entry.name}, {self.student}>"
         points = sum(each.points for each in self.questions.values())
         with use_language(self.language):
             return tr(
@@ -153,6 +163,13 @@ class Sheet:
                 questions=len(self.questions),
                 points=points,
             )
+
+    def random(self, name: str) -> Random:
+        """Return a new random generator, which depends only on the student's seed and a name.
+
+        An instructor's own question draws its numbers from it.
+        """
+        return Random(f"{self.seed}/{name}")
 
     def question(self, name: str) -> Question:
         """Return a question by name.
@@ -255,7 +272,7 @@ class Sheet:
         if not problem and question.trial is not None:
             from redislab.sheets.audits import AUDITS  # it imports the labs of all sheets
 
-            if audit := AUDITS.get((self.entry.name, name)):
+            if audit := AUDITS.get((self.entry.origin(name), name)):
                 try:
                     with _without_stderr():
                         problem = audit(self.numbers(name), question.form.read(answer))

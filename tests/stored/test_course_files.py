@@ -30,6 +30,17 @@ def test_solved_sheet_is_graded_with_full_points(language, tmp_path, monkeypatch
     assert (row["student"], row["points"], row["of"], row["notes"]) == ("4711", "15", "15", "")
 
 
+def test_sheet_with_own_questions_is_unchanged_and_earns_its_points(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    shutil.copy(FILES / "sheets" / "own-source.json", "week-5.ipynb")
+    shutil.copy(FILES / "sheets" / "own.json", "sheet-week-5-4711.ipynb")
+    command = ["sheets", "grade", "sheet-week-5-4711.ipynb", "--sheet", "week-5.ipynb"]
+    assert main([*command, "--key", COURSE_KEY, "--out", "grades.csv"]) == 0
+    (row,) = csv.DictReader(Path("grades.csv").read_text(encoding="utf-8-sig").splitlines())
+    assert [row[f"question {number}"] for number in "1234"] == ["2", "2", "3", "0"]
+    assert row["notes"] == "NEEDS REVIEW: Question 4 (sessions): It is graded by hand."
+
+
 def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     with tarfile.open(FILES / "course-1.tar.xz") as archive:

@@ -33,6 +33,7 @@ examples:
   redislab sheets make 3 --student 4711             make one sheet in this folder
   redislab sheets make 3 --students class.csv --out sheets/
   redislab sheets make 3 --student 4711 --language zh    the same sheet in Chinese
+  redislab sheets make week-5.ipynb --students class.csv --out sheets/    your own questions
   redislab sheets answers 3 --student 4711          show that student's answers
   redislab sheets grade download.zip --students class.csv --out grades.csv --gradebook import.csv
 
@@ -116,7 +117,7 @@ def _parser() -> argparse.ArgumentParser:
 def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(action=make)
     add = parser.add_argument
-    add("sheet", help="the sheet to make, such as 3")
+    add("sheet", help="the sheet to make, such as 3, or a notebook with your own questions")
     recipients = parser.add_mutually_exclusive_group(required=True)
     recipients.add_argument("--students", type=paths.expand, metavar="FILE", help="the class list")
     recipients.add_argument("--student", metavar="ID", help="a single student")
@@ -150,7 +151,16 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     _add_column_arguments(parser)
     _add_encoding_argument(parser)
     _add_key_argument(parser)
-    add("--sheet", help="grade only this sheet (default: every sheet that was handed in)")
+    add(
+        "--sheet",
+        help="grade only this sheet, such as 3, or the notebook with your own questions (default:"
+        " all of our sheets that were handed in)",
+    )
+    add(
+        "--accept-changes",
+        action="store_true",
+        help="grade even though your own questions have changed since the handout",
+    )
     add(
         "--edition",
         type=int,
@@ -203,7 +213,7 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
 def _add_answers_arguments(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(action=answers)
     add = parser.add_argument
-    add("sheet", help="the sheet, such as 3")
+    add("sheet", help="the sheet, such as 3, or a notebook with your own questions")
     add("--student", metavar="ID", required=True, help="the student whose numbers to use")
     _add_key_argument(parser)
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")

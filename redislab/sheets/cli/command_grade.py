@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Iterable, Sequence
+from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 
 from redislab.i18n import join_list
-from redislab.sheets.catalog import find_sheet
+from redislab.sheets.catalog import SHEETS, find_sheet
 from redislab.sheets.cli import report
 from redislab.sheets.cli.command_make import roster_of
 from redislab.sheets.cli.console import Progress, plural, print_line
 from redislab.sheets.cli.grade_files import GradeFiles
+from redislab.sheets.cli.student_sheets import own_sheet_of
 from redislab.sheets.grader.grading import grade
 from redislab.sheets.grader.regrading import Outcome
-from redislab.sheets.handout import notebooks, privacy
+from redislab.sheets.handout import notebooks, privacy, stamps
 from redislab.sheets.handout.course_key import key_files, key_fingerprint, load_key
 from redislab.sheets.handout.moodle_zip import MoodleZip, find_moodle_zips
 from redislab.sheets.handout.outputs import (
@@ -24,6 +26,8 @@ from redislab.sheets.handout.outputs import (
     are_blank_handouts,
     handed_out_edition,
 )
+from redislab.sheets.own.proof import prove
+from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.parsing.forms import Program
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.matching import match_submissions
@@ -44,20 +48,29 @@ def grade_class(options: argparse.Namespace) -> int:
         raise ValueError("--gradebook needs --students with the class list from your platform")
     if options.gradebook_column and options.gradebook is None:
         raise ValueError("--gradebook-column needs --gradebook")
+    own = own_sheet_of(options)
+    if options.accept_changes and own is None:
+        raise ValueError("--accept-changes needs --sheet with the notebook of your own questions")
     roster = roster_of(options)
     students = roster.students if roster else []
     key, _ = load_key(options.key, may_create=False)
+    files = GradeFiles(options, roster, key_fingerprint(key), own)
+
+    def is_own_sheet(name: str) -> bool:
+        known = [*files.records, *([own.name] if own else [])]
+        return name not in SHEETS and bool(name in known or handed_out_edition(options.key, name))
+
     overrides_file = options.overrides or Path(DEFAULT_FILE)
     overrides = None
     if options.overrides or overrides_file.exists():
         privacy.keep_private([overrides_file])
-        overrides = Overrides(overrides_file, students, options.encoding)
+        overrides = Overrides(overrides_file, students, options.encoding, cache(is_own_sheet))
         print_line(f"Overrides: {plural(len(overrides.rows), 'row')} in {overrides_file}")
         if overrides.note:
             print_line(f"  {overrides.note}")
 
-    files = GradeFiles(options, roster, key_fingerprint(key))
     inputs = [*key_files(options.key), overrides_file, *filter(None, [options.students])]
+    inputs += [own.path] if own else []
     _check_outputs(files.tables, [options.folder, *inputs])
     own_files = [*inputs, *files.paths, *find_moodle_zips(options.folder)]
     if not options.folder.is_dir() and find_moodle_zips(options.folder):
@@ -81,12 +94,13 @@ def grade_class(options: argparse.Namespace) -> int:
         key,
         students,
         platform=roster.platform if roster else "",
-        sheet=options.sheet,
+        sheet=own.name if own else options.sheet,
         edition=options.edition,
         overrides=overrides,
         class_edition=class_edition,
         ignore=own_files,
         encoding=options.encoding,
+        own=own,
     )
     for name, note in batch.encoding_notes.items():
         print_line(f"{name}: {note}")
@@ -101,7 +115,9 @@ def grade_class(options: argparse.Namespace) -> int:
             f"{options.folder} has only the blank sheets that `make` wrote: name the hand-ins"
         )
     for sheet, edition in batch.editions.items():
-        notebooks.source(find_sheet(sheet), edition)  # refuses questions that can't be graded
+        notebooks.source(batch.entry(sheet), edition)  # refuses questions that can't be graded
+    if own is not None:
+        _check_own_sheet(own, key, batch.tasks, accept_changes=options.accept_changes)
     _require_packages(batch.tasks)
     runs = [files.start(sheet, batch, overrides) for sheet in batch.editions]
     if overrides is not None:
@@ -122,12 +138,31 @@ def grade_class(options: argparse.Namespace) -> int:
     return 0 if outcome.grades else 1
 
 
+def _check_own_sheet(
+    own: OwnSheet, key: str, tasks: Sequence[Task], *, accept_changes: bool
+) -> None:
+    """Raise ValueError if a question has changed since the handout, or its tests don't work."""
+    by_stamp = {x.work.stamp: x.name for x in tasks if stamps.is_genuine(x.work.stamp, own, key)}
+    for stamp, file in by_stamp.items():
+        if changes := "; ".join(stamps.changes(stamp, own, key)):
+            change = f"{own.path} is not what {file} was made from: {changes}."
+            if not accept_changes:
+                raise ValueError(
+                    f"nothing was graded, because {change} Restore the notebook that you handed"
+                    " out. If you have only corrected a test or a typo, and every student's numbers"
+                    " are the same, add --accept-changes."
+                )
+            print_line(f"Accepted: {change}")
+    prove(own)  # or a package that is missing here would cost everyone the points
+
+
 def _require_packages(tasks: Iterable[Task]) -> None:
     """Raise ValueError if a student's code may work for them, and fail here for a package."""
     missing = [name for name in _STUDENTS_PACKAGES if find_spec(name) is None]
     for task in tasks if missing else ():
-        questions = find_sheet(task.work.sheet).questions(task.work.edition)
-        if any(isinstance(each.form, Program) for each in questions):
+        questions = find_sheet(task.work.sheet, task.own).questions(task.work.edition)
+        is_tested = task.own is not None and not all(each.is_in_words for each in task.own.own)
+        if is_tested or any(isinstance(each.form, Program) for each in questions):
             raise ValueError(
                 f"nothing was graded, because answers on sheet {task.work.sheet} may use Lua, which"
                 f" needs {join_list(missing)}: run `pip install {' '.join(missing)}`"

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import argparse
+import textwrap
 from pathlib import Path
 
 from redislab.i18n import ENGLISH, tr, use_language
 from redislab.i18n.messages import language_code
 from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
+from redislab.sheets.cli.student_sheets import StudentSheets, own_sheet_of
 from redislab.sheets.grader.grades import safe_filename
 from redislab.sheets.handout import notebooks, printing
-from redislab.sheets.handout.course_key import KEY_FILE, key_file, key_fingerprint, load_key
+from redislab.sheets.handout.course_key import KEY_FILE, key_file, load_key
 from redislab.sheets.handout.moodle_zip import MoodleZip
 from redislab.sheets.handout.outputs import LEDGER_FILE, Outputs, record_edition
 from redislab.sheets.handout.privacy import (
@@ -21,8 +23,10 @@ from redislab.sheets.handout.privacy import (
     require_ignored,
 )
 from redislab.sheets.handout.unedited import is_unedited
+from redislab.sheets.own.proof import prove
+from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Roster, Student, read_roster
-from redislab.sheets.seeds import SAMPLE, normalize_id, seed_of
+from redislab.sheets.seeds import SAMPLE, normalize_id
 from redislab.sheets.sheet import Sheet
 
 _PAGE_SUFFIXES = (".html", ".pdf")
@@ -57,8 +61,7 @@ def roster_of(options: argparse.Namespace) -> Roster | None:
 
 def make(options: argparse.Namespace) -> int:
     """Write a notebook for each student. All checks come before the first file, even the key."""
-    chosen = find_sheet(options.sheet)
-    _check_sheet(chosen, options)
+    chosen = _chosen_sheet(options)
     roster = roster_of(options)
     students = [Student(_student_id(options))] if roster is None else roster.students
     stems = {f"sheet-{chosen.name}-{safe_filename(each.id)}": each for each in students}
@@ -73,25 +76,24 @@ def make(options: argparse.Namespace) -> int:
         paths.append(moodle.path)
     key = _key_for_make(options, paths)
     edition = options.edition or chosen.edition
+    sheets = StudentSheets(chosen, key, options)
 
     def is_blank(path: Path) -> bool:
         student = stems.get(path.stem)
-        return student is not None and is_unedited(
-            path, _student_sheet(chosen, key, student.id, options), name=student.name
-        )
+        return student is not None and is_unedited(path, sheets.of(student.id), name=student.name)
 
-    about = f"sheet {chosen.name}, edition {edition}, key {key_fingerprint(key)}"
-    outputs = Outputs("make", about, force=options.force, recognize=is_blank)
+    outputs = Outputs("make", sheets.about, force=options.force, recognize=is_blank)
     pages = [options.out / f"{stem}{x}" for stem in stems for x in _PAGE_SUFFIXES]
     unwritten = [path for path in pages if path.suffix not in suffixes and path.is_file()]
     outputs.check([*paths, *filter(outputs.is_outdated, unwritten)])
+    sheets.prepare([each.id for each in students])
     make_private_folder(options.out)
     if options.force:
         _remove_outdated_pages(outputs, unwritten)
     progress = Progress("made", len(students))
     for stem, student in stems.items():
-        sheet = _student_sheet(chosen, key, student.id, options)
-        notebook = notebooks.with_owner(notebooks.for_student(chosen, sheet), student.name)
+        sheet = sheets.of(student.id)
+        notebook = notebooks.with_owner(notebooks.for_student(sheet.entry, sheet), student.name)
         _write(outputs, [options.out / f"{stem}{each}" for each in suffixes], sheet, notebook)
         progress.step()
     if moodle:
@@ -102,13 +104,17 @@ def make(options: argparse.Namespace) -> int:
         outputs.write(moodle.path, moodle.pack(files))
     outputs.close()
     where = paths[0] if len(students) == 1 else options.out
-    what = f"sheet {chosen.name} ({chosen.title}, edition {edition})"
+    size = f"edition {edition}"
+    if isinstance(chosen, OwnSheet):
+        points = chosen.points()
+        size = f"{plural(len(points), 'question')}, {plural(sum(points.values()), 'point')}"
+    what = f"sheet {chosen.name} ({chosen.title}, {size})"
     print_line(f"Made {plural(len(students), 'notebook')} of {what}: {where}")
     if moodle:
         print_line(f"Feedback files to upload to Moodle: {moodle.path}")
     if options.print and ".pdf" not in suffixes:
         print_line("Chromium is not installed, so there are no PDFs. Print the HTML pages instead.")
-    if roster is not None:
+    if roster is not None or isinstance(chosen, OwnSheet):
         try:
             record_edition(options.key, chosen.name, edition)
         except OSError as problem:  # the key may be in a read-only folder
@@ -121,12 +127,12 @@ def make(options: argparse.Namespace) -> int:
 
 def answers(options: argparse.Namespace) -> int:
     """Print a student's answers, or write the instructor's edition of their sheet."""
-    chosen = find_sheet(options.sheet)
-    _check_sheet(chosen, options)
+    chosen = _chosen_sheet(options)
     student = _student_id(options)
     # The sample student's numbers are the same in every course.
     key = "" if normalize_id(student) == SAMPLE else _load_course_key(options, may_create=False)
-    sheet = _student_sheet(chosen, key, student, options)
+    sheets = StudentSheets(chosen, key, options)
+    sheet = sheets.of(student)
     if options.out is None:
         _print_answers(sheet)
         return 0
@@ -136,15 +142,16 @@ def answers(options: argparse.Namespace) -> int:
         paths = [options.out.with_suffix(x) for x in (_PAGE_SUFFIXES if has_pdf else [".html"])]
     if (file := key_file(options.key)) and file.resolve() in map(Path.resolve, paths):
         raise ValueError(f"{file} is the course key: choose another --out")
+    if isinstance(chosen, OwnSheet) and chosen.path.resolve() == options.out.resolve():
+        raise ValueError(f"{chosen.path} is the notebook with your questions: choose another --out")
     outputs = Outputs(
         "answers",
-        f"sheet {chosen.name}, edition {sheet.edition}, key {key_fingerprint(key)},"
-        f" student {normalize_id(student)}",
+        f"{sheets.about}, student {normalize_id(student)}",
         force=options.force,
         recognize=lambda path: is_unedited(path, sheet, solutions=True),
     )
     outputs.check(paths)
-    _write(outputs, paths, sheet, notebooks.for_instructor(chosen, sheet))
+    _write(outputs, paths, sheet, notebooks.for_instructor(sheet.entry, sheet))
     outputs.close()
     print_line(f"The instructor's edition: {options.out}")
     return 0
@@ -198,8 +205,9 @@ def _write(outputs: Outputs, paths: list[Path], sheet: Sheet, notebook: notebook
         outputs.write(path, data)
 
 
-def _check_sheet(chosen: CatalogEntry, options: argparse.Namespace) -> None:
-    """Raise ValueError unless the sheet can be handed out in this edition and language."""
+def _chosen_sheet(options: argparse.Namespace) -> CatalogEntry:
+    """Return the sheet, or raise ValueError if it can't be handed out as the options say."""
+    chosen = own_sheet_of(options) or find_sheet(options.sheet)
     chosen.questions(options.edition)
     notebooks.source(chosen, options.edition)
     if language_code(options.language) != ENGLISH and options.edition not in {None, chosen.edition}:
@@ -207,6 +215,9 @@ def _check_sheet(chosen: CatalogEntry, options: argparse.Namespace) -> None:
             f"only edition {chosen.edition} of sheet {chosen.name} is translated: leave out"
             " --edition or --language"
         )
+    if isinstance(chosen, OwnSheet):
+        prove(chosen)
+    return chosen
 
 
 def _student_id(options: argparse.Namespace) -> str:
@@ -223,15 +234,6 @@ def _load_course_key(options: argparse.Namespace, *, may_create: bool) -> str:
     return key
 
 
-def _student_sheet(
-    chosen: CatalogEntry, key: str, student: str, options: argparse.Namespace
-) -> Sheet:
-    seed = seed_of(key, chosen.name, student)
-    return Sheet(
-        chosen.name, student=student, seed=seed, edition=options.edition, language=options.language
-    )
-
-
 def _print_answers(sheet: Sheet) -> None:
     titles = notebooks.headings(sheet.entry, sheet.edition, language=sheet.language)
     for name, question in sheet.questions.items():
@@ -243,3 +245,9 @@ def _print_answers(sheet: Sheet) -> None:
             print_line(f"   {line}")
         print_line(f"   {solved.why}")
         print_line()
+    if isinstance(sheet.entry, OwnSheet):
+        # The text has the student's numbers, which the solution refers to by name.
+        for cell in sheet.entry.cells:
+            if cell.question and (cell.is_students or cell.kind == "markdown"):
+                print_line(textwrap.indent(cell.text, "   ") if cell.is_students else cell.text)
+                print_line()

@@ -14,6 +14,7 @@ from redislab.sheets.grader.regrading import Action, SheetRun
 from redislab.sheets.handout.moodle_zip import MoodleZip
 from redislab.sheets.handout.outputs import Outputs
 from redislab.sheets.handout.privacy import make_private_folder
+from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import ClassListError, Roster, Student
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.matching import full_name
@@ -31,8 +32,10 @@ class GradeFiles:
         moodle: The zip file for Moodle, if the caller sets one.
     """
 
-    def __init__(self, options: argparse.Namespace, roster: Roster | None, key_id: str) -> None:
-        self._options, self._roster, self._key_id = options, roster, key_id
+    def __init__(
+        self, options: argparse.Namespace, roster: Roster | None, key_id: str, own: OwnSheet | None
+    ) -> None:
+        self._options, self._roster, self._key_id, self._own = options, roster, key_id, own
         out: Path | None = options.out
         self._grade_tables = [out, out.parent / f"{out.stem}-questions.csv"] if out else []
         self.tables: list[Path] = [*self._grade_tables, *filter(None, [options.gradebook])]
@@ -109,7 +112,7 @@ class GradeFiles:
                 print_line(f"  {note}")
         for grade in settled:
             if path := self._pages.get((grade.sheet, grade.student)):
-                self._for(grade.sheet).write(path, feedback.page(grade).encode())
+                self._for(grade.sheet).write(path, feedback.page(grade, self._own).encode())
         if self.moodle:
             self._write_moodle_zip(self.moodle, runs[0], settled)
         for outputs in self._outputs.values():
@@ -131,7 +134,7 @@ class GradeFiles:
             elif action is Action.KEEP and path.is_file() and not outputs.is_own(path):
                 files.append((grade.student, path.name, path.read_bytes()))  # with the edits
             else:
-                files.append((grade.student, path.name, feedback.page(grade).encode()))
+                files.append((grade.student, path.name, feedback.page(grade, self._own).encode()))
         outputs.write(moodle.path, moodle.pack(files))
         print_line(f"{plural(len(files), 'feedback page')} to upload to Moodle: {moodle.path}")
         for each in left_out:
@@ -158,7 +161,7 @@ class GradeFiles:
     def _exported_cells(self, sheet: str) -> dict[str, str]:
         if self._roster is None:
             return {}
-        label, column = find_sheet(sheet).label, self._options.gradebook_column
+        label, column = find_sheet(sheet, self._own).label, self._options.gradebook_column
         try:
             return gradebook.exported_cells(self._roster, label, column=column)
         except ClassListError:
@@ -168,8 +171,8 @@ class GradeFiles:
 
     def _export(self, run: SheetRun) -> gradebook.Export:
         assert self._roster is not None
-        sheet, column = find_sheet(run.sheet), self._options.gradebook_column
-        possible = sum(each.points for each in sheet.questions(run.edition))
+        sheet, column = find_sheet(run.sheet, self._own), self._options.gradebook_column
+        possible = sum(sheet.points(run.edition).values())
         return gradebook.export(
             self._roster, sheet.label, possible, run.points, column=column, edited=run.edited
         )

@@ -11,7 +11,8 @@ from redislab.i18n import tr, use_language
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.grader.results import NOTHING_SUBMITTED
 from redislab.sheets.handout.notebooks import headings
-from redislab.sheets.submissions.records import Grade, Mark
+from redislab.sheets.own_sheet import OwnSheet
+from redislab.sheets.submissions.records import NOT_GRADED, Grade, Mark
 
 _STYLE = """
 :root { color-scheme: light dark; --page: #fff; --text: #1f2328; --line: #d0d7de; --code: #f3f5f7;
@@ -37,10 +38,10 @@ ul { padding-left: 1.25rem }
 """
 
 
-def page(grade: Grade) -> str:
+def page(grade: Grade, own: OwnSheet | None = None) -> str:
     """Render a student's feedback as a self-contained HTML page, in their sheet's language."""
     with use_language(grade.language):
-        return _page(grade)
+        return _page(grade, own)
 
 
 def shows_a_grade(content: bytes) -> bool:
@@ -63,18 +64,20 @@ def _notes(grade: Grade) -> Iterator[str]:
         yield note if is_open else note.removeprefix(label)
 
 
-def _page(grade: Grade) -> str:
-    sheet = find_sheet(grade.sheet)
+def _page(grade: Grade, own: OwnSheet | None) -> str:
+    sheet = find_sheet(grade.sheet, own)
+    topic = html.escape(sheet.heading)
+    in_words = {each.name for each in own.own if each.is_in_words} if own else set()
     titles = headings(sheet, grade.edition, language=grade.language)
     student = html.escape(grade.student.name or grade.student.id)
-    title = f"<title>{sheet.heading}, {student}</title>"
+    title = f"<title>{topic}, {student}</title>"
     total = f"<b>{_score(grade.points, grade.possible)}</b>"
     if grade.held and not grade.marks:
         total = "<b>no grade yet</b>, until the instructor has reviewed what was handed in"
     parts = [
         f'<!doctype html><html lang="{grade.language}"><meta charset="utf-8">{title}',
         '<meta name="viewport" content="width=device-width, initial-scale=1">',
-        f"<style>{_STYLE}</style><main><h1>{sheet.heading}</h1>",
+        f"<style>{_STYLE}</style><main><h1>{topic}</h1>",
         "<p>" + tr("{student}: {score}", student=student, score=total) + "</p>",
     ]
     if not grade.marks:  # so there is no sheet that could have named another language
@@ -86,24 +89,25 @@ def _page(grade: Grade) -> str:
     for number, mark in enumerate(grade.marks, 1):
         # The numbers in the headings are those of the newest edition.
         heading = re.sub(r"^\d+\. ", "", titles.get(mark.question, mark.question))
-        is_reviewed = not grade.held and mark.words == tr(
-            "This answer could not be graded automatically. Your instructor has to review it."
-        )
+        is_reviewed = not grade.held and mark.words == tr(NOT_GRADED)
         shown = replace(mark, words="") if is_reviewed else mark
-        parts.append(_question_section(shown, f"{number}. {heading}"))
+        parts.append(_question_section(shown, f"{number}. {heading}", mark.question in in_words))
     # A notebook can hold half of a surrogate pair, which no file can be written with.
     return ("\n".join(parts) + "\n</main>\n").encode("utf-8", "replace").decode()
 
 
-def _question_section(mark: Mark, title: str) -> str:
+def _question_section(mark: Mark, title: str, is_in_words: bool) -> str:
     kind = "full" if mark.points >= mark.possible else "some" if mark.points else "none"
+    score = _score(mark.points, mark.possible)
+    if mark.words == tr(NOT_GRADED):
+        kind, score = "some", tr("? of {possible} points", possible=mark.possible)
     lines = [
         f"<section><header><h2>{html.escape(title)}</h2>",
-        f'<b class="{kind}">{_score(mark.points, mark.possible)}</b></header>',
+        f'<b class="{kind}">{score}</b></header>',
         _paragraph(mark.words),
     ]
     if mark.answer:
-        lines.append(_block(tr("Your answer"), mark.answer))
+        lines.append(_block(tr("Your answer"), mark.answer, is_prose=is_in_words))
     if kind != "full" and mark.right:
         lines.append(_block(tr("A correct solution"), mark.right) + _paragraph(mark.why))
     return "\n".join([*lines, "</section>"])
@@ -117,8 +121,8 @@ def _paragraph(text: str) -> str:
     return "<p>" + re.sub(r"`([^`]+)`", r"<code>\1</code>", html.escape(text)) + "</p>"
 
 
-def _block(title: str, text: str) -> str:
+def _block(title: str, text: str, *, is_prose: bool = False) -> str:
     text = text.strip("\n").rstrip()
     # Wrapping would hide the indentation of code, so it scrolls, also from the keyboard.
-    attributes = ' class="lines" tabindex="0"' if "\n" in text else ""
+    attributes = ' class="lines" tabindex="0"' if "\n" in text and not is_prose else ""
     return f"<h3>{title}</h3><pre{attributes}>{html.escape(text)}</pre>"

@@ -28,9 +28,11 @@ from functools import partial
 from multiprocessing import get_context
 from typing import Any
 
-from redislab.i18n import ENGLISH, join_list, join_sentences, tr, tr_noop, use_language
+from redislab.i18n import ENGLISH, join_list, join_sentences, tr, use_language
 from redislab.sheets.bridge.messages import GraderError, as_sentence, describe_error
+from redislab.sheets.grader.own_marks import mark_own
 from redislab.sheets.handout import notebooks
+from redislab.sheets.own.written import without_tests
 from redislab.sheets.parsing.forms import Number, Program, Text
 from redislab.sheets.parsing.readings import other_readings
 from redislab.sheets.questions import Question, Verdict
@@ -45,7 +47,7 @@ from redislab.sheets.runner.answers import (
 from redislab.sheets.runner.sandbox import Function, Limits, Sandbox, UnsupportedValue, running
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.submissions.matching import ID_IN_PATH_MIN, match_submissions
-from redislab.sheets.submissions.records import Grade, Mark, SubmissionBatch, Task
+from redislab.sheets.submissions.records import NOT_GRADED, Grade, Mark, SubmissionBatch, Task
 from redislab.sheets.submissions.submission import Submission
 from redislab.sheets.translation import fingerprint
 
@@ -67,9 +69,6 @@ NEEDS_REVIEW = "Needs review by the instructor"
 """The prefix of a note that says the points may be too low through no fault of the student."""
 
 _MAX_PROBLEM_NOTES = 8
-_NOT_GRADED_MESSAGE = tr_noop(
-    "This answer could not be graded automatically. Your instructor has to review it."
-)
 _UNSTEADY_NOTE = f"{NEEDS_REVIEW}: two runs of the notebook earned different points."
 
 
@@ -130,8 +129,9 @@ def _died(task: Task, sheet: Sheet, _handed_out: Sheet) -> Grade:
 
 def _ungraded(task: Task, sheet: Sheet, reason: str) -> Grade:
     """Return a zero grade, marked for review, for a notebook that could not be graded."""
-    words = tr(_NOT_GRADED_MESSAGE)
-    marks = [Mark(each.name, 0, each.points, words=words) for each in sheet.questions.values()]
+    words = tr(NOT_GRADED)
+    points = sheet.entry.points(sheet.edition)
+    marks = [Mark(name, 0, possible, words=words) for name, possible in points.items()]
     return _make_grade(task, sheet, marks, [_Note(reason, needs_review=True)])
 
 
@@ -167,7 +167,7 @@ def _for_both_readers(task: Task, grade_as: Callable[[Sheet, Sheet], Grade]) -> 
     """
     work = task.work
     sheet_in = partial(
-        Sheet, work.sheet, student=task.student.id, seed=task.seed, edition=work.edition
+        Sheet, task.own or work.sheet, student=task.student.id, seed=task.seed, edition=work.edition
     )
     own = sheet_in(language=work.language)
     with use_language(own.language):
@@ -184,38 +184,58 @@ def _for_both_readers(task: Task, grade_as: Callable[[Sheet, Sheet], Grade]) -> 
 
 
 def _run_and_judge(task: Task, limits: Limits, sheet: Sheet, handed_out: Sheet) -> Grade:
+    marks: list[Mark] = []
     notes: list[_Note] = []
     remarks: list[str] = []
+    holds: list[str] = []
     try:
-        cells = notebooks.for_student(sheet.entry, handed_out)["cells"]
-        cells += _unchanged_cells(task.work)
-        work, repairs = repair(task.work, sheet)
-        notes += [_Note(text, name) for name, text in repairs.items()]
-        starters = _starters(sheet, cells)
-        with running(work, starters, limits) as sandbox:
-            missing = [
-                name
-                for name, question in sheet.questions.items()
-                if not any(is_answer(question.form, each) for each in sandbox.values[name])
-            ]
-            if missing:
-                sandbox.recover(missing)
-            results = [
-                _mark_question(sheet, each, work, sandbox, notes, remarks)
-                for each in sheet.questions.values()
-            ]
-            marks = [mark for mark, _ in results]
-            judged = [mark for mark, has_verdict in results if has_verdict]
-            notes += _reading_notes(sheet, task.work, sandbox, judged, starters)
-            notes += _problem_notes(sheet, work, sandbox, marks)
-            notes += list(_stray_notes(sheet, work, sandbox, cells, notes))
-            holds = list(_holds(sheet, work, sandbox, marks))
+        if sheet.questions:
+            work = without_tests(task.work) if task.own else task.work
+            marks, holds = _mark_our_questions(work, limits, sheet, handed_out, notes, remarks)
+        # In a run of their own, since no note of the first may come from a hidden test.
+        for mark, doubt in mark_own(task.own, task, limits) if task.own else ():
+            marks.append(mark)
+            notes += [_Note(doubt, mark.question, needs_review=True)] if doubt else []
     except Exception as failure:
         error = describe_error(failure)
         reason = tr("nothing was graded, because the grader failed ({error}).", error=error)
         return _ungraded(task, sheet, reason)
     notes.sort(key=lambda note: not note.needs_review)
     return replace(_make_grade(task, sheet, marks, notes), remarks=tuple(remarks)).held_for(*holds)
+
+
+def _mark_our_questions(
+    submitted: Submission,
+    limits: Limits,
+    sheet: Sheet,
+    handed_out: Sheet,
+    notes: list[_Note],
+    remarks: list[str],
+) -> tuple[list[Mark], list[str]]:
+    """Run a notebook, and return its marks and holds. Append to `notes` and `remarks`."""
+    cells = notebooks.for_student(sheet.entry, handed_out)["cells"]
+    cells += _unchanged_cells(submitted)
+    work, repairs = repair(submitted, sheet)
+    notes += [_Note(text, name) for name, text in repairs.items()]
+    starters = _starters(sheet, cells)
+    with running(work, starters, limits) as sandbox:
+        missing = [
+            name
+            for name, question in sheet.questions.items()
+            if not any(is_answer(question.form, each) for each in sandbox.values[name])
+        ]
+        if missing:
+            sandbox.recover(missing)
+        results = [
+            _mark_question(sheet, each, work, sandbox, notes, remarks)
+            for each in sheet.questions.values()
+        ]
+        marks = [mark for mark, _ in results]
+        judged = [mark for mark, has_verdict in results if has_verdict]
+        notes += _reading_notes(sheet, submitted, sandbox, judged, starters)
+        notes += _problem_notes(sheet, work, sandbox, marks)
+        notes += list(_stray_notes(sheet, work, sandbox, cells, notes))
+        return marks, list(_holds(sheet, work, sandbox, marks))
 
 
 def _holds(
@@ -257,7 +277,7 @@ def _format_note(sheet: Sheet, note: _Note) -> str:
     """Return a note's text after its labels, such as "Question 2 (name)"."""
     text = note.text
     if name := note.question:
-        number = list(sheet.questions).index(name) + 1
+        number = list(sheet.entry.points(sheet.edition)).index(name) + 1
         text = tr("Question {number} ({name}): {note}", number=number, name=name, note=text)
     return tr("Needs review by the instructor: {note}", note=text) if note.needs_review else text
 
@@ -282,7 +302,7 @@ def _mark_question(
         answer = None
     if chosen.note:
         notes.append(_Note(chosen.note, name))
-    verdict = not_graded = Verdict(0.0, tr(_NOT_GRADED_MESSAGE))
+    verdict = not_graded = Verdict(0.0, tr(NOT_GRADED))
     right = explanation = ""
     try:
         if chosen.value is None:

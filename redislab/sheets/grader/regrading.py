@@ -6,11 +6,11 @@ student is decided before any notebook runs, so that the files to replace can be
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
-from redislab.sheets.catalog import find_sheet
 from redislab.sheets.grader.gradebook import has_grade
 from redislab.sheets.grader.grades import GradedElsewhere
 from redislab.sheets.grader.record import Entry, SheetRecord, Unmatched
@@ -123,6 +123,9 @@ class SheetRun:
             flags=[flag for flag in batch.flags if flag.sheet in {"", sheet}],
             editions={sheet: self.edition},
         )
+        self._tasks: dict[Student, list[Task]] = defaultdict(list)
+        for task in self._batch.tasks:
+            self._tasks[task.student].append(task)
         self._is_anyones = any(flag.student is None for flag in self._batch.flags)
         self._seen = {_key(task.student) for task in self._batch.tasks}
         self._is_repeat = self._seen >= {key for key, x in record.entries.items() if x.files}
@@ -194,9 +197,6 @@ class SheetRun:
         named += [flag.student for flag in self._batch.flags if flag.student]
         return sorted({_key(each): each for each in named}.values(), key=_key)
 
-    def _tasks_of(self, student: Student) -> list[Task]:
-        return [task for task in self._batch.tasks if task.student == student]
-
     def _is_rival(self, old: Entry, new: Entry) -> bool:
         """Return whether a notebook from another place disputes a grade, and may be older."""
         earlier = old.before_overrides
@@ -211,7 +211,7 @@ class SheetRun:
         )
 
     def _rows_of(self, student: Student) -> list[Override]:
-        return [row for row in self._rows if normalize_id(row.student) == _key(student)]
+        return self._overrides.rows_of(student, self.sheet) if self._overrides else []
 
     def _is_settled(self, file: Unmatched) -> bool:
         """Return whether this run has an earlier file again, or shows that it is gone."""
@@ -262,7 +262,7 @@ class SheetRun:
         student = grade.student
         rows = _texts(self._rows_of(student))
         if action is Action.GRADE:
-            tasks = self._tasks_of(student)
+            tasks = self._tasks[student]
             assigned = tuple(task.name for task in tasks if task.assigned)
             files = tuple(task.name for task in tasks)
             attempt = next((task.attempt for task in tasks if task.name == grade.file), None)
@@ -271,7 +271,7 @@ class SheetRun:
         if action is Action.OVERRIDE:
             assert self._overrides is not None
             earlier = old.before_overrides
-            questions = find_sheet(self.sheet).questions(self.edition)
+            questions = self._batch.entry(self.sheet).points(self.edition)
             changed = _without_settled_holds(self._overrides.apply(earlier, questions))
             old = replace(old, grade=changed, source=self._source, overrides=rows)
         return replace(old, grade=replace(old.grade, student=student))

@@ -9,7 +9,6 @@ from dataclasses import replace
 from functools import partial
 
 from redislab.i18n import join_list, tr, tr_noop
-from redislab.sheets.catalog import find_sheet
 from redislab.sheets.grader.grading import NEEDS_REVIEW
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
@@ -23,7 +22,7 @@ VERSION_RULE_NOTE = (
 NOTHING_SUBMITTED = "nothing was handed in"
 PROVISIONAL_NOTE = tr_noop("This grade is provisional until the instructor has reviewed it.")
 
-_QUESTION_IN_DOUBT = re.compile(rf"(?:{NEEDS_REVIEW}: )?Question \d+ \((\w+)\)")
+_QUESTION_IN_DOUBT = re.compile(rf"(?:{NEEDS_REVIEW}: )?Question \d+ \(([\w-]+)\)")
 
 
 def finalize_grades(
@@ -46,8 +45,8 @@ def finalize_grades(
         versions[task.work.sheet, task.student.id].append((task, by_file[str(task.work.path)]))
     final = []
     for sheet, edition in batch.editions.items():
-        questions = find_sheet(sheet).questions(edition)
-        possible = sum(each.points for each in questions)
+        questions = batch.entry(sheet).points(edition)
+        possible = sum(questions.values())
         flags = [each for each in batch.flags if each.sheet in {"", sheet}]
         named = {t.student for t in batch.tasks if t.work.sheet == sheet}
         named |= {each.student for each in flags if each.student}

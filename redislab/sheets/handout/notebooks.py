@@ -19,7 +19,7 @@ from __future__ import annotations
 import json
 import re
 from copy import deepcopy
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -28,8 +28,10 @@ from redislab.i18n import ENGLISH, join_sentences, tr, trc, use_language
 from redislab.i18n.catalog import Catalog
 from redislab.i18n.messages import language_code
 from redislab.sheets.catalog import CatalogEntry
+from redislab.sheets.handout import own_cells
 from redislab.sheets.handout.repository import repository_url
 from redislab.sheets.handout.source_check import HIDDEN_TESTS_BLOCK, check_cells, strip_solutions
+from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.seeds import SAMPLE
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.translation import fingerprint, translate_source
@@ -39,6 +41,9 @@ Cell = dict[str, Any]
 
 FORMAT_VERSION = 1
 """The format version of the `redislab` section in a notebook's metadata."""
+
+OWN_FORMAT_VERSION = 2
+"""That of an instructor's own sheet, which has a stamp, and metadata in the instructor's cells."""
 
 _REPOSITORY_PLACEHOLDER = "REPOSITORY_ADDRESS"
 _CLONE_COMMAND = re.compile(
@@ -71,13 +76,16 @@ def _read(path: Path) -> str:
 def source(entry: CatalogEntry, edition: int | None = None, *, language: str = ENGLISH) -> Notebook:
     """Load the source notebook of a sheet's edition, by default the newest.
 
-    Earlier editions are in English, whatever the language.
+    Earlier editions are in English, whatever the language. For an instructor's own sheet, it has
+    only the included questions.
 
     Raises:
         ValueError: There is no translation into this language, or a cell could give a model answer
             away (`source_check.py`).
     """
     code, is_newest = language_code(language), edition in {None, entry.edition}
+    if isinstance(entry, OwnSheet):
+        return own_cells.source_of(entry, code, partial(source, language=code))
     path = (folder() if is_newest else folder() / f"edition-{edition}") / f"{entry.file}.ipynb"
     notebook: Notebook = json.loads(_read(path))
     check_cells(notebook["cells"], (each.name for each in entry.questions(edition)), str(path))
@@ -132,6 +140,8 @@ def headings(
             last = match[1] if match else last
         elif name := question_of(cell):
             found[name] = last.replace("`", "")
+    for each in entry.own if isinstance(entry, OwnSheet) else ():
+        found[each.name] = f"{len(found) + 1}. {each.title}"
     return found
 
 
@@ -164,7 +174,8 @@ def for_student(entry: CatalogEntry, sheet: Sheet, template: Notebook | None = N
             from `folder()`.
     """
     notebook = _without_solutions(_personalize(entry, sheet, template=template))
-    if sheet.language != ENGLISH:
+    notebook = _with_own_cells(notebook, entry)
+    if sheet.language != ENGLISH or isinstance(entry, OwnSheet):
         notebook["metadata"]["redislab"]["fingerprints"] = fingerprints(notebook)
     return notebook
 
@@ -206,7 +217,15 @@ def fingerprints(notebook: Notebook) -> str:
 
 def for_paper(entry: CatalogEntry, sheet: Sheet) -> Notebook:
     """Return a student's sheet for printing, without the parts that need a computer."""
-    return _without_solutions(_personalize(entry, sheet, omit="screen-only"))
+    notebook = _without_solutions(_personalize(entry, sheet, omit="screen-only"))
+    return _with_own_cells(notebook, entry)
+
+
+def _with_own_cells(notebook: Notebook, entry: CatalogEntry, *, solved: bool = False) -> Notebook:
+    if not isinstance(entry, OwnSheet):
+        return notebook
+    notebook["metadata"]["redislab"] |= {"format": OWN_FORMAT_VERSION, "handout": entry.stamp}
+    return own_cells.with_own_cells(notebook, entry, solutions=solved)
 
 
 def _without_solutions(notebook: Notebook) -> Notebook:
@@ -245,7 +264,7 @@ def for_instructor(entry: CatalogEntry, sheet: Sheet) -> Notebook:
             cells.append(notes)
     notebook["cells"] = cells
     notebook["metadata"]["redislab"]["edition_for"] = "instructor"
-    return notebook
+    return _with_own_cells(notebook, entry, solved=True)
 
 
 def instructor_notes(sheet: Sheet, name: str) -> str:

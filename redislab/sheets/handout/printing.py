@@ -13,6 +13,7 @@ from redislab.i18n import trc, use_language
 from redislab.sheets.catalog import CatalogEntry
 from redislab.sheets.handout import notebooks
 from redislab.sheets.handout.notebooks import Notebook, for_paper, has_tag, question_of, text_of
+from redislab.sheets.own_sheet import TEXT_STUB, Role
 from redislab.sheets.parsing.forms import Program, Text
 from redislab.sheets.sheet import Sheet
 
@@ -61,17 +62,24 @@ def page(entry: CatalogEntry, sheet: Sheet, notebook: Notebook) -> str:
     if is_for_students and any(has_tag(cell, "paper-only") for cell in cells):
         notebook = for_paper(entry, sheet)
     with use_language(sheet.language):
+        heading = html.escape(entry.heading)
         parts = [
             f'<!doctype html><html lang="{sheet.language}"><meta charset="utf-8">',
             f"<title>{entry.translated_label}, {student}</title><style>{_STYLE}</style>",
-            f'<p class="who"><span>{entry.heading}</span><span>{student}</span></p>',
+            f'<p class="who"><span>{heading}</span><span>{student}</span></p>',
         ]
         if is_for_students:
             label = trc("printed sheet", "Name:")
             parts.append(f'<p class="name">{label}<span></span></p>')
     for cell in notebook["cells"]:
         text = text_of(cell)
-        if cell["cell_type"] == "markdown" and not has_tag(cell, "screen-only"):
+        if role := cell["metadata"].get("redislab", {}).get("role"):
+            is_markdown = cell["cell_type"] == "markdown"
+            text = _with_images(text.replace(TEXT_STUB, ""), cell.get("attachments", {}))
+            parts.append(str(render(text)) if is_markdown else f"<pre>{html.escape(text)}</pre>")
+            if is_for_students and role in {Role.ANSWER, Role.WORDS}:
+                parts.append(f'<div class="answer">{_BLANK_LINE * _ANSWER_LINES * 2}</div>')
+        elif cell["cell_type"] == "markdown" and not has_tag(cell, "screen-only"):
             parts.append(str(render(text)))
         elif name := question_of(cell):
             form = sheet.question(name).form
@@ -81,6 +89,15 @@ def page(entry: CatalogEntry, sheet: Sheet, notebook: Notebook) -> str:
                 lines = _ANSWER_LINES * 4 if isinstance(form, Program | Text) else _ANSWER_LINES
                 parts.append(f'<div class="answer">{_BLANK_LINE * lines}</div>')
     return "\n".join(parts) + "\n"
+
+
+def _with_images(markdown: str, attachments: dict[str, dict[str, str]]) -> str:
+    """Put a cell's attached images into its text."""
+    for name, image in attachments.items():
+        for kind, data in image.items():
+            address = f"data:{kind};base64,{''.join(''.join(data).split())}"
+            markdown = markdown.replace(f"attachment:{name.replace(' ', '%20')}", address)
+    return markdown
 
 
 def find_browser() -> str | None:

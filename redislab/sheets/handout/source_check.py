@@ -17,7 +17,7 @@ HIDDEN_TESTS_BLOCK = re.compile(
     r"^### BEGIN HIDDEN TESTS\n.*?^### END HIDDEN TESTS\n?", re.MULTILINE | re.DOTALL
 )
 # The markers of nbgrader and Otter, also when they are mistyped.
-_ANY_MARKER = re.compile(
+ANY_MARKER = re.compile(
     r"(?i:(?:^|[#=!-])[ \t]*(?:BEGIN|END)[ _-]*(?:SOLUTION|HIDDEN[ _-]*TEST|MARK[ _-]*SCHEME))"
     r"|(?:#[ \t]*|\*\*)SOLUTION\b",
     re.MULTILINE,
@@ -49,16 +49,16 @@ def check_cells(cells: Iterable[Mapping[str, Any]], questions: Iterable[str], fi
         if roles and roles <= unseen and cell["cell_type"] == "code":
             unseen -= roles
             is_exposed = nbgrader.get("solution") and not _SOLUTION_BLOCK.search(text)
-            if not is_exposed and not _ANY_MARKER.search(strip_solutions(text)):
+            if not is_exposed and not ANY_MARKER.search(strip_solutions(text)):
                 continue
             problem = (
                 "has missing or damaged markers, so students would see its solution. Restore its"
                 ' "### BEGIN" and "### END" lines'
             )
-        elif roles or _ANY_MARKER.search(text) or _has_solution_label(metadata):
+        elif roles or ANY_MARKER.search(text) or has_solution_label(metadata):
             problem = (
                 "is marked as a question or a solution, but isn't one of this sheet's. It can't be"
-                " graded, and students could see its answer. Remove the cell"
+                " graded, and students could see its answer. Move it into a notebook of your own"
             )
         else:
             continue
@@ -66,5 +66,6 @@ def check_cells(cells: Iterable[Mapping[str, Any]], questions: Iterable[str], fi
         raise ValueError(f'{file}: cell {number} ("{label}") {problem}.')
 
 
-def _has_solution_label(metadata: Mapping[str, Any]) -> bool:
+def has_solution_label(metadata: Mapping[str, Any]) -> bool:
+    """Return whether a cell's metadata or tags call it a solution or an answer."""
     return any(map(_SOLUTION_LABEL.search, (*metadata, *metadata.get("tags", []))))

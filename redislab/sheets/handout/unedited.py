@@ -13,6 +13,7 @@ from pathlib import Path
 from redislab.i18n import ENGLISH, languages
 from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.handout.notebooks import Notebook
+from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.sheet import Sheet
 
 _INSTALL_STEPS = re.compile(r"\n\*\*.* pip install .*?(?=\n\*\*)", re.DOTALL)
@@ -49,6 +50,8 @@ def _is_unedited_notebook(old: Notebook, sheet: Sheet, solutions: bool) -> bool:
     found = (about["sheet"], about["edition"], about["seed"], "edition_for" in about)
     if found != (sheet.entry.name, sheet.edition, sheet.seed, solutions):
         return False
+    if isinstance(sheet.entry, OwnSheet) and about.get("handout") != sheet.entry.stamp:
+        return False
     # A student's blank sheet may be from before its translation was revised.
     if about.get("fingerprints") == notebooks.fingerprints(old):
         return True
@@ -65,7 +68,7 @@ def _is_unedited_page(text: str, sheet: Sheet, name: str, solutions: bool) -> bo
 
 def _variant(sheet: Sheet, student: str, language: str) -> Sheet:
     return Sheet(
-        sheet.entry.name, student=student, seed=sheet.seed, edition=sheet.edition, language=language
+        sheet.entry, student=student, seed=sheet.seed, edition=sheet.edition, language=language
     )
 
 

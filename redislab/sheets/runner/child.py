@@ -44,6 +44,7 @@ from redislab.sheets.runner.cellcode import (
     names_used,
     parse,
 )
+from redislab.sheets.runner.givens import Givens
 from redislab.sheets.runner.interpreter import Interpreter, Unavailable, UnavailableError
 
 IDLE_FACTOR = 4
@@ -65,7 +66,7 @@ def main() -> None:
     _set_resource_limits(job["memory_bytes"], job["cpu_seconds"])
     confine(Access.of_this_process(job["solutions"]), cache(lambda what: wire.send(asked=what)))
     gc.set_threshold(20_000)  # imports and labs create many objects that stay
-    random.seed(0)  # grading twice gives the same grade
+    random.seed(job["chance"])
     sheets.IS_GRADING = True
     notebook = _Notebook(wire, job)
     notebook.run()
@@ -134,6 +135,7 @@ class _Notebook:
             wire.send(at=[cell, -1])
             self._cells.append(parse("" if (cell, -1) in self._skip else text))
         self._python = Interpreter(each.node for cell in self._cells for each in cell.statements)
+        self._given_cells: dict[int, list[str]] = dict(job["givens"])
         self._unreached = dict.fromkeys(range(len(self._cells)), 0)  # first statement, by cell
         self._last: dict[str, Any] = {}
         self._sources: dict[int, tuple[Any, str]] = {}  # of functions and classes, by their id
@@ -143,10 +145,30 @@ class _Notebook:
 
     def run(self) -> None:
         """Run the code cells as "Run All" would, if it continued after a cell that fails."""
+        if self._given_cells:
+            self._run_with_givens()
+            return
         failures = [self._run_cell(cell) for cell in range(self._code_cells)]
         # In a notebook whose cells were moved, a name may be defined after its use.
         for cell, failure in enumerate(failures):
             if failure is NameError:
+                self._run_cell(cell)
+
+    def _run_with_givens(self) -> None:
+        """Run each cell once, and the instructor's with the values that they gave."""
+        names = self._python.names
+        givens = Givens(names)
+        for cell in range(self._code_cells):
+            if cell not in self._given_cells:
+                self._run_cell(cell)
+                continue
+            used = {
+                name
+                for each in self._given_cells[cell]
+                for name in self._globals_used(names.get(each))
+            }
+            with givens.restored(self._given_cells[cell]) as changed:
+                self._wire.send(clashes=sorted(changed & used), cell=cell)
                 self._run_cell(cell)
 
     def recover(self, missing: set[str]) -> None:
@@ -214,9 +236,8 @@ class _Notebook:
                 failure = self._run_statement(cell, index, statement)
                 if failure is not None and first is None:
                     first, is_grader_error = failure, _is_environment_error(failure)
-                    self._wire.send(
-                        problem=_describe_failure(failure), cell=cell, ours=is_grader_error
-                    )
+                    text = _describe_failure(failure)
+                    self._wire.send(problem=text, cell=cell, statement=index, ours=is_grader_error)
                 # Continue after an error of the grader's environment: the student's Jupyter did not
                 # stop.
                 if isinstance(failure, LimitExceededError) or (

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -96,10 +96,12 @@ class CellFailure:
         text: The error message.
         is_environment_error: Whether the grader's environment caused the failure, so the cell may
             work for the student.
+        statement: The index of the statement that failed, or -1 if it isn't known.
     """
 
     text: str
     is_environment_error: bool = False
+    statement: int = -1
 
 
 class Function(RemoteFunction):
@@ -136,12 +138,14 @@ class Sandbox:
         problems: The failures, by cell index.
         asked_for: The first thing that the notebook asked the package for that gives an answer
             away, or "".
+        clashes: For an instructor's cell, the restored names that an answer's function uses.
     """
 
     def __init__(self, job: Message, limits: Limits, folder: str) -> None:
         self.values: dict[str, list[Value]] = {}
         self.problems: dict[int, CellFailure] = {}
         self.asked_for = ""
+        self.clashes: dict[int, tuple[str, ...]] = {}
         self._job = job
         self._limits = limits
         self._folder = folder
@@ -238,7 +242,7 @@ class Sandbox:
             "HOME": self._folder,
             "TMPDIR": self._folder,
             "PYTHONPATH": str(Path(redislab.__file__).parent.parent),
-            "PYTHONHASHSEED": "0",
+            "PYTHONHASHSEED": str(self._job["chance"]),
             "PYTHONDONTWRITEBYTECODE": "1",
             "OPENBLAS_NUM_THREADS": "1",
             "MPLBACKEND": "agg",
@@ -297,7 +301,11 @@ class Sandbox:
                 cell = cells[message["cell"]]
                 self.problems.pop(cell, None)
                 if text := str(message["problem"])[:400]:
-                    self.problems[cell] = CellFailure(text, bool(message.get("ours")))
+                    statement = int(message.get("statement", -1))
+                    self.problems[cell] = CellFailure(text, bool(message.get("ours")), statement)
+            elif "clashes" in message:
+                names = (str(name)[:80] for name in message["clashes"])
+                self.clashes[cells[message["cell"]]] = tuple(names)
             else:
                 cell, values = cells[message["cell"]], self.values[message["name"]]
                 if "unavailable" in message:
@@ -347,13 +355,23 @@ class Sandbox:
 
 
 @contextmanager
-def running(work: Submission, starters: Mapping[str, str], limits: Limits) -> Iterator[Sandbox]:
+def running(
+    work: Submission,
+    starters: Mapping[str, str],
+    limits: Limits,
+    *,
+    givens: Mapping[int, Collection[str]] | None = None,
+    chance: int = 0,
+) -> Iterator[Sandbox]:
     """Run a notebook, and keep its process alive until the end of the block.
 
     Args:
         work: The submitted notebook.
         starters: The starter code of each question's answer cell.
         limits: The resource limits.
+        givens: For the index of each of an instructor's own cells, the names that answers may have
+            changed. It sees all others as the instructor left them (`givens.py`).
+        chance: The seed of Python's own randomness, so that grading twice gives the same grade.
 
     Raises:
         GraderError: The notebook could not be run.
@@ -365,6 +383,8 @@ def running(work: Submission, starters: Mapping[str, str], limits: Limits) -> It
         "language": current_language(),
         "names": list(starters),
         "starters": dict(starters),
+        "givens": [[cell, sorted(names)] for cell, names in (givens or {}).items()],
+        "chance": chance,
         "solutions": str(notebooks.folder()),
         "memory_bytes": limits.memory_bytes,
         "cell_seconds": limits.cell_seconds,

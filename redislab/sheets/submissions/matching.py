@@ -17,6 +17,8 @@ from pathlib import Path
 
 from redislab.i18n import tr_noop
 from redislab.sheets.catalog import find_sheet
+from redislab.sheets.handout import stamps
+from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, accepted_seeds, normalize_id, seed_of
 from redislab.sheets.submissions.archives import File, collect
@@ -53,6 +55,7 @@ def match_submissions(
     overrides: Overrides | None = None,
     ignore: Collection[Path] = (),
     encoding: str | None = None,
+    own: OwnSheet | None = None,
 ) -> SubmissionBatch:
     """Collect the submitted files and match them to students.
 
@@ -67,21 +70,24 @@ def match_submissions(
         overrides: The instructor's overrides, which may assign files to students.
         ignore: The instructor's own files and folders.
         encoding: The encoding of the files that aren't UTF-8; None guesses it.
+        own: The instructor's own sheet, if `sheet` is that.
 
     Raises:
         ValueError: The zip file cannot be read, there is no such sheet or edition, or an override
             does not name exactly one file.
     """
-    directory = Directory(students, platform)
+    name = own.name if own else ""
+    directory = Directory(students, platform, name)
     files = collect(folder, directory.names_student, ignore, encoding)
     senders = directory.senders([file.parts for file in files], folder.resolve().name)
     if not students:
         ids = sorted({file.work.student for file in files if file.work and file.work.student})
         students = list({normalize_id(each): Student(each) for each in ids}.values())
-        directory = Directory(students)
-    only = sheet and find_sheet(sheet).name
+        directory = Directory(students, own_sheet=name)
+    only = sheet and find_sheet(sheet, own).name
     matcher = _Matcher(key, students, directory, only, edition, class_edition)
-    files = [_with_known_sheet(file, edition) for file in files]
+    matcher.batch.own = own
+    files = [_with_known_sheet(file, edition, own) for file in files]
     sheets = {matcher.sheet} if matcher.sheet else {f.work.sheet for f in files if f.work}
     assigned = overrides.assignments(files, sheets, directory) if overrides else {}
     for file, sender in zip(files, senders, strict=True):
@@ -116,16 +122,19 @@ def _usual_edition(stated: Counter[int], newest: int) -> int:
     return usual if stated[usual] > 1 else newest
 
 
-def _with_known_sheet(file: File, edition: int | None) -> File:
+def _with_known_sheet(file: File, edition: int | None, own: OwnSheet | None) -> File:
     """Give the sheet its canonical name, or mark the file unreadable if there is no such sheet."""
     if file.work is None:
         return file
     try:
-        sheet = find_sheet(file.work.sheet)
+        sheet = find_sheet(file.work.sheet, own)
         if edition is None:
             sheet.questions(file.work.edition)
     except ValueError as problem:
-        return File(file.parts, reason=str(problem), lost=True)
+        reason = str(problem)
+        if file.work.stamp and (own is None or own.name != file.work.sheet):
+            reason = f"it is your sheet {file.work.sheet[:40]!r}: name its notebook with --sheet"
+        return File(file.parts, reason=reason, lost=True)
     return replace(file, work=replace(file.work, sheet=sheet.name))
 
 
@@ -235,7 +244,7 @@ class _Matcher:
         return self.directory.partly_named(self._own_parts(file), known)
 
     def _own_parts(self, file: File) -> list[str]:
-        return [each for each in file.parts if each not in self.shared_folders]
+        return self.directory.plain([x for x in file.parts if x not in self.shared_folders])
 
     def _flag_reassignment(self, file: File, sender: Sender, student: Student) -> None:
         if file.work and sender.evidence >= Evidence.NAME and sender.students != (student,):
@@ -320,7 +329,7 @@ class _Matcher:
             for edition in {each.work.edition for each in uploads}
             if edition
         )
-        entry = find_sheet(sheet)
+        entry = self.batch.entry(sheet)
         entry.questions(self.edition)
         self.batch.editions[sheet] = (
             self.edition or self.class_edition(sheet) or _usual_edition(stated, entry.edition)
@@ -361,7 +370,8 @@ class _Matcher:
         sender, own = upload.sender, normalize_id(upload.work.student)
         if sender.account or upload.assigned or len(own) < _LONG_ID_DIGITS:
             return ""
-        for number in map(normalize_id, re.findall(r"\d+", upload.file.name)):
+        path = "/".join(self.directory.plain(upload.file.parts))
+        for number in map(normalize_id, re.findall(r"\d+", path)):
             is_alike = abs(len(number) - len(own)) <= 1 and number.startswith(own[: len(own) // 2])
             is_explained = any(number == normalize_id(each.id) for each in sender.students)
             if is_alike and number != own and not is_explained:
@@ -487,7 +497,10 @@ class _Matcher:
             attempt = upload.sender.attempt
             replaced = is_replaced(attempt, attempts)
             task = Task(work, student, seed, tuple(notes), name, upload.assigned, replaced, attempt)
-            self.batch.tasks.append(task)
+            self.batch.tasks.append(replace(task, own=self.batch.own))
+            if self.batch.own and not stamps.is_genuine(work.stamp, self.batch.own, self.key):
+                text = f"{name} doesn't say which version of the questions it was handed out with"
+                self.batch.flags.append(Flag(student, work.sheet, text, "if not full", quiet=True))
             if upload.file.solutions:
                 text = f"{name} is the instructor's edition, with solutions"
                 self._flag(student, upload, text, "always")

@@ -13,14 +13,13 @@ import csv
 import io
 import re
 import unicodedata
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
 from redislab.i18n import tr, tr_noop, use_language
-from redislab.sheets.catalog import find_sheet
-from redislab.sheets.questions import Question
+from redislab.sheets.catalog import find_sheet, own_name
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.roster.table import separator_in
 from redislab.sheets.seeds import normalize_id
@@ -70,6 +69,7 @@ class Overrides:
         path: The CSV file.
         students: The class; empty if there is no class list.
         encoding: The encoding of a file that isn't UTF-8; None guesses it.
+        is_own_sheet: Whether a name is that of one of the instructor's own sheets.
 
     Attributes:
         note: Which encoding was taken, or "" if it is certain.
@@ -80,7 +80,11 @@ class Overrides:
     """
 
     def __init__(
-        self, path: Path, students: Sequence[Student] = (), encoding: str | None = None
+        self,
+        path: Path,
+        students: Sequence[Student] = (),
+        encoding: str | None = None,
+        is_own_sheet: Callable[[str], bool] = lambda _: False,
     ) -> None:
         try:
             text = decode(path.read_bytes(), encoding, is_table=True)
@@ -94,10 +98,17 @@ class Overrides:
         problems = []
         for number, cells in _rows(path, text.content):
             try:
-                self.rows.append(_parse(number, cells, directory))
+                self.rows.append(_parse(number, cells, directory, is_own_sheet))
             except ValueError as problem:
                 problems.append((number, str(problem)))
         self._reject(problems)
+        self._by_student: dict[tuple[str, str], list[Override]] = {}
+        for row in self.rows:
+            self._by_student.setdefault((normalize_id(row.student), row.sheet), []).append(row)
+
+    def rows_of(self, student: Student, sheet: str) -> list[Override]:
+        """Return the rows about one student's sheet."""
+        return self._by_student.get((normalize_id(student.id), sheet), [])
 
     def assignments(
         self, files: Sequence[File], sheets: Collection[str], directory: Directory
@@ -145,50 +156,43 @@ class Overrides:
         """
         problems = []
         seen: dict[tuple[str, str, str], int] = {}
-        involved = [
-            *earlier,
-            *(t.student for t in batch.tasks),
-            *(f.student for f in batch.flags if f.student),
-        ]
+        students = (*earlier, *(t.student for t in batch.tasks), *(f.student for f in batch.flags))
+        involved = {normalize_id(each.id) for each in students if each}
+        stated: dict[tuple[str, str], set[int]] = {}
+        for task in batch.tasks:
+            own = stated.setdefault((normalize_id(task.student.id), task.work.sheet), set())
+            own.add(task.work.edition or batch.editions[task.work.sheet])
         for row in self.rows:
             if row.points is None or row.sheet not in batch.editions:
                 continue
             student = normalize_id(row.student)
-            editions = {
-                task.work.edition or batch.editions[row.sheet]
-                for task in batch.tasks
-                if (normalize_id(task.student.id), task.work.sheet) == (student, row.sheet)
-            }
             try:
-                for edition in sorted(editions or {batch.editions[row.sheet]}):
-                    question = _check_points(row, find_sheet(row.sheet).questions(edition))
+                for edition in sorted(
+                    stated.get((student, row.sheet), {batch.editions[row.sheet]})
+                ):
+                    question = _check_points(row, batch.entry(row.sheet).points(edition))
             except ValueError as problem:
                 problems.append((row.row, str(problem)))
                 continue
             first = seen.setdefault((student, row.sheet, question), row.row)
             if first != row.row:
                 problems.append((row.row, f"row {first} already sets these points"))
-            if not has_class_list and student not in {normalize_id(each.id) for each in involved}:
+            if not has_class_list and student not in involved:
                 problems.append((row.row, f"{row.student} handed in nothing: add --students"))
         self._reject(problems)
 
-    def apply(self, grade: Grade, questions: Sequence[Question]) -> Grade:
-        """Return the grade with its overrides. `questions` serve if no notebook was graded."""
+    def apply(self, grade: Grade, questions: Mapping[str, int]) -> Grade:
+        """Return the grade with its overrides. The questions' points serve if it has no marks."""
         notes: list[Callable[[], str]] = []
         total = None
         marks = list(grade.marks)
-        for row in self.rows:
-            if (normalize_id(row.student), row.sheet) != (
-                normalize_id(grade.student.id),
-                grade.sheet,
-            ):
-                continue
+        for row in self.rows_of(grade.student, grade.sheet):
             if row.points is None:
                 notes.append(partial(tr, _FILE_NOTE, reason=row.reason))
                 continue
             change = partial(tr, points=row.points, reason=row.reason)
             if row.question:
-                marks = marks or [Mark(q.name, 0, q.points, words="Not graded.") for q in questions]
+                marks = marks or [Mark(q, 0, n, words="Not graded.") for q, n in questions.items()]
                 at = _question_index(row.question, [mark.question for mark in marks])
                 notes.append(
                     partial(change, _QUESTION_NOTE, number=at + 1, before=marks[at].points)
@@ -243,7 +247,12 @@ def _clean(cell: str) -> str:
     return re.sub(r'^="(.*)"$', r"\1", cell.strip())
 
 
-def _parse(number: int, cells: dict[str, str], directory: Directory | None) -> Override:
+def _parse(
+    number: int,
+    cells: dict[str, str],
+    directory: Directory | None,
+    is_own_sheet: Callable[[str], bool],
+) -> Override:
     """Validate one CSV row and return it as an `Override`."""
     student, sheet, question, points, file, reason = (cells.get(each, "") for each in COLUMNS)
     if cells[""]:
@@ -266,7 +275,8 @@ def _parse(number: int, cells: dict[str, str], directory: Directory | None) -> O
     parts = tuple(filter(None, re.split(r"[/\\]", unicodedata.normalize("NFC", file))))
     if file and not parts:
         raise ValueError(f"{file!r} is not the name of a file")
-    return Override(number, student, find_sheet(sheet).name, question, value, parts, reason)
+    name = own_name(sheet) if is_own_sheet(own_name(sheet)) else find_sheet(sheet).name
+    return Override(number, student, name, question, value, parts, reason)
 
 
 def _matching_paths(path: PathParts, files: Sequence[File]) -> list[PathParts]:
@@ -276,20 +286,21 @@ def _matching_paths(path: PathParts, files: Sequence[File]) -> list[PathParts]:
 
 
 def _question_index(question: str, names: Sequence[str]) -> int:
-    word = question.casefold().removeprefix("question").strip()
-    for at, name in enumerate(names):
-        if word in {str(at + 1), name.casefold()}:
-            return at
+    # An instructor may have called the third question "question1".
+    for word in (question.casefold(), question.casefold().removeprefix("question").strip()):
+        for at, name in enumerate(names):
+            if word in {str(at + 1), name.casefold()}:
+                return at
     raise ValueError(
         f"there is no question {question!r}: use 1 to {len(names)}, or one of {', '.join(names)}"
     )
 
 
-def _check_points(row: Override, questions: Sequence[Question]) -> str:
+def _check_points(row: Override, questions: Mapping[str, int]) -> str:
     """Return the name of the row's question, or "" for the total."""
-    if row.question:
-        questions = [questions[_question_index(row.question, [each.name for each in questions])]]
-    possible = sum(each.points for each in questions)
+    names = list(questions)
+    name = names[_question_index(row.question, names)] if row.question else ""
+    possible = questions[name] if name else sum(questions.values())
     if (row.points or 0) > possible:
         raise ValueError(f"{row.points:g} points exceed the maximum of {possible}")
-    return questions[0].name if row.question else ""
+    return name

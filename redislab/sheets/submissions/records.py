@@ -6,10 +6,17 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Literal
 
-from redislab.i18n import ENGLISH, use_language
+from redislab.i18n import ENGLISH, tr_noop, use_language
+from redislab.sheets.catalog import CatalogEntry, find_sheet
+from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.submission import Submission
 from redislab.sheets.submissions.uploaders import Attempt
+
+NOT_GRADED = tr_noop(
+    "This answer could not be graded automatically. Your instructor has to review it."
+)
+"""The feedback for an answer whose points the instructor has to set."""
 
 
 @dataclass(frozen=True)
@@ -123,6 +130,7 @@ class Task:
         assigned: Whether the instructor assigned the file to the student.
         replaced: Whether the platform's names say that a later version came in its place.
         attempt: Its place among the student's uploads, if the platform's name says so.
+        own: The instructor's own sheet, if the notebook is one.
     """
 
     work: Submission
@@ -133,6 +141,7 @@ class Task:
     assigned: bool = False
     replaced: bool = False
     attempt: Attempt | None = None
+    own: OwnSheet | None = None
 
 
 Hold = Literal["never", "if missing", "if zero", "if not full", "always"]
@@ -171,6 +180,7 @@ class SubmissionBatch:
         editions: The class's edition of each graded sheet.
         error: The reason why nothing should be graded, such as a wrong key, or "".
         encoding_notes: Which encoding was taken, for each sheet where it isn't certain.
+        own: The instructor's own sheet, if that is graded.
     """
 
     tasks: list[Task] = field(default_factory=list)
@@ -181,3 +191,8 @@ class SubmissionBatch:
     editions: dict[str, int] = field(default_factory=dict)
     error: str = ""
     encoding_notes: dict[str, str] = field(default_factory=dict)
+    own: OwnSheet | None = None
+
+    def entry(self, sheet: str) -> CatalogEntry:
+        """Return one of the graded sheets."""
+        return find_sheet(sheet, self.own)

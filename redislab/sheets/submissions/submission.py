@@ -30,6 +30,23 @@ class UnreadableError(ValueError):
 
 
 @dataclass(frozen=True)
+class SubmittedCell:
+    """A cell of a submitted notebook.
+
+    Attributes:
+        text: Its text.
+        is_code: Whether it is a code cell.
+        id: Which of an instructor's own cells its metadata say that it is, or "".
+        role: That cell's role (`own_sheet.py`), or "".
+    """
+
+    text: str
+    is_code: bool = True
+    id: str = ""
+    role: str = ""
+
+
+@dataclass(frozen=True)
 class Submission:
     """A submitted notebook.
 
@@ -46,6 +63,8 @@ class Submission:
         language: The language that the notebook names.
         fingerprints: The checksums of the cells that a translated sheet was handed out with.
         encoding_note: Which encoding was taken, or "" if it is certain.
+        layout: All cells, in order.
+        stamp: The version of an instructor's own sheet that it names (`stamps.py`), or "".
     """
 
     path: Path
@@ -60,6 +79,8 @@ class Submission:
     language: str = ENGLISH
     fingerprints: frozenset[str] = frozenset()
     encoding_note: str = ""
+    layout: tuple[SubmittedCell, ...] = ()
+    stamp: str = ""
 
 
 def read(path: Path, encoding: str | None = None) -> Submission:
@@ -68,18 +89,7 @@ def read(path: Path, encoding: str | None = None) -> Submission:
     Raises:
         UnreadableError: The file is not the notebook of a sheet.
     """
-    try:
-        if path.stat().st_size > BYTES_MAX:
-            raise UnreadableError(f"it is larger than {BYTES_MAX // 1_000_000} MB")
-        # A stray byte in a comment must not cost a student the grade.
-        decoded = decode(path.read_bytes(), encoding, errors="replace")
-    except OSError as failure:
-        raise UnreadableError(f"it cannot be read: {failure.strerror}") from failure
-    except EncodingError as failure:
-        raise UnreadableError(str(failure)) from failure
-    text = decoded.content.replace("\r\n", "\n")
-    if not text.strip():
-        raise UnreadableError("it is empty")
+    text, note = _read_text(path, encoding)
     notebook: Any = None
     code: list[dict[str, Any]] = []
     prose: list[str] = []
@@ -94,6 +104,7 @@ def read(path: Path, encoding: str | None = None) -> Submission:
     if "sheet" not in header:
         raise UnreadableError("it is not an exercise sheet: it has no line with Sheet(...)")
     edition = str(header.get("edition", ""))
+    layout = map(_submitted, _cells_of(notebook)) if notebook else map(SubmittedCell, cells)
     return Submission(
         path=path,
         cells=tuple(cells),
@@ -106,7 +117,55 @@ def read(path: Path, encoding: str | None = None) -> Submission:
         sections=tuple(_sections(notebook)) if notebook else (),
         language=str(header.get("language", ENGLISH)),
         fingerprints=frozenset(str(header.get("fingerprints", "")).split()),
-        encoding_note=decoded.note,
+        encoding_note=note,
+        layout=tuple(layout),
+        stamp=str(header.get("handout", "")),
+    )
+
+
+def read_cells(path: Path, encoding: str | None = None) -> list[dict[str, Any]]:
+    """Read any notebook's cells: each one's type, metadata, attachments, and source as one text.
+
+    Raises:
+        UnreadableError: The file is not a notebook.
+    """
+    return [
+        {
+            "cell_type": kind if (kind := cell.get("cell_type")) in ("code", "raw") else "markdown",
+            "source": _cell_source(cell),
+            "metadata": _part(cell, "metadata"),
+            "attachments": _part(cell, "attachments"),
+        }
+        for cell in _cells_of(_parse_json(_read_text(path, encoding)[0]))
+    ]
+
+
+def _read_text(path: Path, encoding: str | None) -> tuple[str, str]:
+    """Return a file's text, and the note on its encoding."""
+    try:
+        if path.stat().st_size > BYTES_MAX:
+            raise UnreadableError(f"it is larger than {BYTES_MAX // 1_000_000} MB")
+        # A stray byte in a comment must not cost a student the grade.
+        decoded = decode(path.read_bytes(), encoding, errors="replace")
+    except OSError as failure:
+        raise UnreadableError(f"it cannot be read: {failure.strerror}") from failure
+    except EncodingError as failure:
+        raise UnreadableError(str(failure)) from failure
+    if not decoded.content.strip():
+        raise UnreadableError("it is empty")
+    return decoded.content.replace("\r\n", "\n"), decoded.note
+
+
+def _part(holder: Any, name: str) -> dict[str, Any]:
+    """Return a dictionary inside another, or an empty one if either is anything else."""
+    found = holder.get(name) if isinstance(holder, dict) else None
+    return found if isinstance(found, dict) else {}
+
+
+def _submitted(cell: dict[str, Any]) -> SubmittedCell:
+    own, is_code = _part(_part(cell, "metadata"), "redislab"), cell.get("cell_type") == "code"
+    return SubmittedCell(
+        _cell_source(cell), is_code, str(own.get("cell", "")), str(own.get("role", ""))
     )
 
 
@@ -172,11 +231,8 @@ def _sections(notebook: dict[str, Any]) -> Iterator[tuple[int, str]]:
 
 def _metadata(notebook: Any) -> dict[str, Any]:
     """Return what the metadata say about the sheet and its student, if present."""
-    metadata = notebook.get("metadata", {}) if isinstance(notebook, dict) else {}
-    section = metadata.get("redislab", {}) if isinstance(metadata, dict) else {}
-    if not isinstance(section, dict):
-        return {}
-    names = ("sheet", "edition", "student", "seed", "language", "fingerprints")
+    section = _part(_part(notebook, "metadata"), "redislab")
+    names = ("sheet", "edition", "student", "seed", "language", "fingerprints", "handout")
     return {name: section[name] for name in names if name in section}
 
 
@@ -190,6 +246,7 @@ def _header_from_code(cells: list[str]) -> dict[str, str]:
         ("language", r"""\bSheet\([^()]*\blanguage\s*=\s*["']([\w-]+)["']"""),
         ("student", r"""^\s*student\s*=\s*["']([^"'\n]*)["']"""),
         ("seed", r"""^\s*seed\s*=\s*["']([^"'\n]*)["']"""),
+        ("handout", r"""^\s*handout\s*=\s*["']([\da-f.]+)["']"""),
     ):
         match = re.search(pattern, code, re.MULTILINE)
         if match is not None:

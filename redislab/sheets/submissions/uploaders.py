@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
-from itertools import pairwise
+from itertools import pairwise, product
 from typing import TypeVar
 
 from redislab.sheets.roster.classlist import Student
@@ -191,10 +191,14 @@ class Directory:
     Args:
         students: the class.
         platform: the platform that exported the class list, if any.
+        own_sheet: the name of the instructor's own sheet, if that is graded.
     """
 
-    def __init__(self, students: Sequence[Student], platform: str = "") -> None:
+    def __init__(
+        self, students: Sequence[Student], platform: str = "", own_sheet: str = ""
+    ) -> None:
         self._students = students
+        self._own_sheet = own_sheet
         self._platform = platform.casefold()
         self._ids = {normalize_id(each.id): each for each in students}
         self._names: dict[str, list[Student]] = defaultdict(list)
@@ -202,6 +206,9 @@ class Directory:
             words = _words(_without_accents(student.name))
             for spelling in {"".join(words[at:] + words[:at]) for at in range(len(words))}:
                 self._names[spelling].append(student)
+        self._by_letters: dict[tuple[object, str], list[Student]] = defaultdict(list)
+        for student, fold in product(students, _FOLDS):
+            self._by_letters[fold, _letters(_words(fold(student.name)))].append(student)
         self._partial_names: dict[str, list[Student]] = defaultdict(list)
         for student in students:
             for piece in _name_pieces(student.name):
@@ -210,6 +217,10 @@ class Directory:
         for student in students:
             for alias in {normalize_id(each) for each in student.aliases if each}:
                 self._aliases[alias].append(student)
+
+    def plain(self, parts: Sequence[str]) -> list[str]:
+        """Return a path without the sheet's name where `make` put it, since that names nobody."""
+        return [each.replace(f"sheet-{self._own_sheet}-", "sheet-1-", 1) for each in parts]
 
     def by_id(self, text: str) -> Student | None:
         """Return the student with this ID."""
@@ -226,10 +237,10 @@ class Directory:
         Accents are ignored only if nobody has the name as it is written. With `lossy`, letters
         outside ASCII may also be missing, as in Canvas's file names.
         """
-        folds: list[Callable[[str], str]] = [str, _without_accents]
-        for fold in [*folds, _ascii_only] if lossy else folds:
+        for fold in _FOLDS if lossy else _FOLDS[:2]:
             target = _words(fold(name))
-            found = tuple(s for s in self._students if _same_name(target, _words(fold(s.name))))
+            alike = self._by_letters.get((fold, _letters(target)), ())
+            found = tuple(s for s in alike if _same_name(target, _words(fold(s.name))))
             if found:
                 return found
         return ()
@@ -261,6 +272,7 @@ class Directory:
         """
         own = {"".join(_words(_without_accents(each))) for each in (student.id, *student.aliases)}
         own |= {each.partition("@")[0].casefold() for each in (student.id, *student.aliases)}
+        own |= set(_TOKEN.findall(_without_accents(self._own_sheet)))
         digits = {len(each) for each in re.findall(rf"\d{{{ID_IN_PATH_MIN},}}", student.id)}
 
         def known(word: str) -> bool:
@@ -384,7 +396,7 @@ class Directory:
         """Look for a student's ID or name in the folders and the file name, from the outside in."""
         suspects: dict[Student, None] = {}
         is_disputed = False
-        for at, part in enumerate(parts):
+        for at, part in enumerate(self.plain(parts)):
             is_folder = at < len(parts) - 1
             named = self._names_in(part)
             # An ID such as 2024 may be a year, unless it is all that the file is called.
@@ -492,6 +504,14 @@ def _without_accents(name: str) -> str:
 
 def _ascii_only(name: str) -> str:
     return unicodedata.normalize("NFC", name).encode("ascii", "ignore").decode()
+
+
+_FOLDS: tuple[Callable[[str], str], ...] = (str, _without_accents, _ascii_only)
+
+
+def _letters(words: tuple[str, ...]) -> str:
+    """Return what all orders of a name's words have in common."""
+    return "".join(sorted("".join(words)))
 
 
 def _same_name(one: tuple[str, ...], other: tuple[str, ...]) -> bool:

@@ -21,6 +21,8 @@ def test_the_commands_lead_to_graded_sheets(tmp_path):
     script = "".join(each for each in blocks if "pip install" not in each).replace("$ ", "")
     download = "python -m zipfile -c download.zip submitted/*\n"  # the platform's part
     script = re.sub(r"(?m)^(?=.* download\.zip)", download, script)
+    example = ROOT / "examples" / "own-questions" / "week-5.ipynb"
+    script = re.sub(r"(?m)^(?=.* make week-5\.ipynb)", f"cp '{example}' .\n", script)
     (tmp_path / "clone").mkdir()
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     done = subprocess.run(
@@ -41,6 +43,9 @@ def test_the_commands_lead_to_graded_sheets(tmp_path):
     )
     assert "REVIEW" not in ben["notes"]
     assert (
-        len(list(folder.glob("feedback/*.html"))) == len(list(folder.glob("sheets/*.ipynb"))) == 2
+        len(list(folder.glob("feedback/*.html"))) == len(list(folder.glob("sheets/*.ipynb"))) == 4
     )
     assert (folder / "import.csv").is_file()
+    ada, ben = csv.DictReader((folder / "week-5.csv").read_text("utf-8-sig").splitlines())
+    assert (ada["points"], ada["of"], ben["points"]) == ("7", "9", "0")
+    assert "NEEDS REVIEW: Question 4 (sessions): It is graded by hand." in ada["notes"]

@@ -228,7 +228,7 @@ def test_override_is_explained_to_both_readers(tmp_path):
     path = tmp_path / "overrides.csv"
     path.write_text("student,sheet,question,points,reason\n4711,7,1,2,Oral\n", encoding="utf-8")
     grade = Grade(ANN, "7", 2, (Mark("burst", 0, 2),), language="zh")
-    grade = Overrides(path).apply(grade, SHEETS["7"].questions())
+    grade = Overrides(path).apply(grade, SHEETS["7"].points())
     assert grade.notes == ("The instructor set the points for question 1 to 2 (was 0): Oral",)
     page = feedback.page(grade)
     assert "The instructor" not in page

@@ -1,0 +1,79 @@
+"""The sheet that a command's argument names, and each student's version of it."""
+
+from __future__ import annotations
+
+import argparse
+import os
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+
+from redislab import paths
+from redislab.sheets.catalog import CatalogEntry
+from redislab.sheets.cli.console import Progress, plural, print_line
+from redislab.sheets.handout.course_key import key_fingerprint
+from redislab.sheets.handout.privacy import keep_private
+from redislab.sheets.handout.stamps import stamped
+from redislab.sheets.own.proof import values_of
+from redislab.sheets.own.reading import read_own_sheet
+from redislab.sheets.own_sheet import OwnSheet, Values
+from redislab.sheets.seeds import seed_of
+from redislab.sheets.sheet import Sheet
+
+
+def own_sheet_of(options: argparse.Namespace) -> OwnSheet | None:
+    """Read the instructor's notebook, if the options name one in place of one of our sheets."""
+    if not (options.sheet or "").lower().endswith(".ipynb"):
+        return None
+    path = paths.expand(options.sheet)
+    keep_private([path])
+    return read_own_sheet(path, getattr(options, "encoding", None))
+
+
+class StudentSheets:
+    """The sheets of a course's students, in the edition and language that the options ask for.
+
+    Attributes:
+        about: What they are, for the ledger of outputs.
+    """
+
+    def __init__(self, chosen: CatalogEntry, key: str, options: argparse.Namespace) -> None:
+        self._key, self._options = key, options
+        self._entry = stamped(chosen, key) if isinstance(chosen, OwnSheet) else chosen
+        self._values: dict[str, Values] = {}
+        edition = options.edition or chosen.edition
+        version = self._entry.stamp if isinstance(self._entry, OwnSheet) else edition
+        self.about = f"sheet {chosen.name}, edition {version}, key {key_fingerprint(key)}"
+
+    def of(self, student: str) -> Sheet:
+        """Return a student's sheet.
+
+        Raises:
+            ValueError: An instructor's solution fails with this student's numbers.
+        """
+        entry, options = self._entry, self._options
+        seed = seed_of(self._key, entry.name, student)
+        if isinstance(entry, OwnSheet):
+            if student not in self._values:
+                self._values[student] = values_of(entry, student, seed)
+            entry = entry.filled(self._values[student])
+        return Sheet(
+            entry, student=student, seed=seed, edition=options.edition, language=options.language
+        )
+
+    def prepare(self, students: Sequence[str]) -> None:
+        """Try an instructor's solutions with every student's numbers, before any is made."""
+        entry = self._entry
+        if not isinstance(entry, OwnSheet):
+            return
+
+        def find(student: str) -> Values:
+            return values_of(entry, student, seed_of(self._key, entry.name, student))
+
+        left = [each for each in students if each not in self._values]
+        progress = Progress("tested", len(left))
+        with ThreadPoolExecutor(os.cpu_count()) as pool:  # each waits for a process
+            for student, values in zip(left, pool.map(find, left), strict=True):
+                self._values[student] = values
+                progress.step()
+        if not all(each.is_in_words for each in entry.own):
+            print_line(f"Your solutions pass your tests for {plural(len(students), 'student')}.")

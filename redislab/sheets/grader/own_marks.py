@@ -1,0 +1,109 @@
+"""Score the questions that an instructor wrote: by their tests, or not at all if they are in words.
+
+Feedback quotes only what the student has seen already. Even an error's text could have come from
+a hidden test (`own/running.py`).
+"""
+
+from __future__ import annotations
+
+import builtins
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from redislab.i18n import join_list, join_sentences, tr, trc
+from redislab.sheets.own.running import Result, run_cells, statements_of
+from redislab.sheets.own.written import Written, misplaced, written_cells
+from redislab.sheets.own_sheet import OwnCell, OwnQuestion, OwnSheet, Role
+from redislab.sheets.parsing.forms import TEXT_MAX
+from redislab.sheets.runner.sandbox import CellFailure, Limits
+from redislab.sheets.submissions.records import NOT_GRADED, Mark, Task
+
+
+def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[tuple[Mark, str]]:
+    """Yield each question's mark, and why the instructor has to review it, or "".
+
+    Raises:
+        GraderError: The notebook could not be run.
+    """
+    written = written_cells(sheet, task.work)
+    results: list[Result] = []
+    if not all(each.is_in_words for each in sheet.own):
+        results = run_cells(sheet, written, student=task.student.id, seed=task.seed, limits=limits)
+    for question in sheet.own:
+        cells = sheet.cells_of(question.name)
+        own = [x for x in written if x.place >= 0 and sheet.cells[x.place] in cells]
+        own_results = [each for each in results if each.source in (*own, *cells)]
+        yield _mark(question, own, own_results, misplaced(sheet, question.name, written))
+
+
+def _mark(
+    question: OwnQuestion,
+    written: Sequence[Written],
+    results: Sequence[Result],
+    elsewhere: Sequence[Written],
+) -> tuple[Mark, str]:
+    changed = (x for x in dict.fromkeys([*written, *elsewhere]) if not x.is_unchanged)
+    answer = "\n\n".join(each.text.strip("\n") for each in changed if each.text.strip())
+    shown = answer if len(answer) <= TEXT_MAX else f"{answer[:TEXT_MAX]} ..."
+    mark = Mark(question.name, 0, question.points, shown)
+    tests = [(x.source, x) for x in results if isinstance(x.source, OwnCell)]
+    tests = [(cell, result) for cell, result in tests if cell.role is Role.TEST]
+    points = round(sum(result.points for _, result in tests), 2)
+    if points >= question.points:
+        return replace(mark, points=question.points, words=trc("verdict", "Right.")), ""
+    if not answer and any(each.is_answer for each in written):
+        return replace(mark, words=tr("Not answered.")), ""
+    if question.is_in_words and answer:
+        return replace(mark, words=tr(NOT_GRADED)), tr("It is graded by hand.")
+    losses = (_loss(cell, x) for cell, x in tests if x.failure or x.points < cell.points)
+    words = join_sentences(list(dict.fromkeys(losses)))
+    doubt = _doubt(written, results)
+    if elsewhere and not doubt:
+        doubt = tr("Another cell has an answer too, which its tests may not have seen.")
+    return replace(mark, points=points, words=words), doubt
+
+
+def _loss(test: OwnCell, result: Result) -> str:
+    """Say why a test gave less than its points."""
+    if result.failure is None:
+        return tr(
+            "A test gave {points:g} of {possible:g} points.",
+            points=round(result.points, 2),
+            possible=test.points,
+        )
+    if result.statement in statements_of(test.visible):
+        first = result.statement.partition("\n")[0][:200]
+        return tr("This test failed: {test}.", test=f"`{first}`")
+    return tr("A hidden test failed.")
+
+
+def _doubt(written: Sequence[Written], results: Sequence[Result]) -> str:
+    """Explain why an answer may deserve more points than its tests gave, or return ""."""
+    answers = [each for each in written if each.is_answer]
+    if not answers:
+        return tr("Its answer cell is missing.")
+    if all(each.is_unchanged or not each.text.strip() for each in answers):
+        return tr("Its answer cell is blank, but the student wrote somewhere else.")
+    for result in results:
+        source, failure = result.source, result.failure
+        if result.clashes:
+            return tr(
+                "The answer uses {names} for something else than the question does, and was tested"
+                " with the question's values.",
+                names=join_list([f"`{each}`" for each in result.clashes]),
+            )
+        if failure is None:
+            continue
+        if isinstance(source, Written):
+            if not source.is_unchanged:
+                return tr("Its cell failed: {error}", error=_kind_of(failure))
+        elif failure.is_environment_error or _kind_of(failure) == "NameError":
+            return tr("Its tests could not run: {error}", error=_kind_of(failure))
+    return ""
+
+
+def _kind_of(failure: CellFailure) -> str:
+    """Name an error in words that no student's code can choose."""
+    name = failure.text.partition(":")[0]
+    is_builtin = name.endswith("Error") and hasattr(builtins, name)
+    return name if is_builtin else tr("an error, or a limit of the grader")

@@ -1,0 +1,142 @@
+"""Prove that an instructor's solutions pass their tests, and find each student's values."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+from redislab.sheets.bridge.messages import GraderError
+from redislab.sheets.own.running import Probe, Result, run_cells, solutions
+from redislab.sheets.own.variables import usage_of
+from redislab.sheets.own_sheet import PLACEHOLDER, CellError, OwnCell, OwnSheet, Role, Values
+from redislab.sheets.runner.sandbox import Limits
+from redislab.sheets.seeds import SAMPLE
+
+_PLAIN_TYPES = "(int, float, str, bytes, list, tuple, dict)"
+
+
+def values_of(sheet: OwnSheet, student: str, seed: str) -> Values:
+    """Return the values in a student's text, once the solutions have passed with their numbers.
+
+    Raises:
+        ValueError: A cell fails, or a test gives less than its points.
+    """
+    shown = _shown(sheet)
+    results = _run(sheet, student, seed, [probe for probe, _, _ in shown])
+    _require_passed(sheet, results, f" with the numbers of student {student}")
+    values = _probed(results)
+    return {(cell.number, text): values[probe] for probe, cell, text in shown}
+
+
+def prove(sheet: OwnSheet) -> None:
+    """Check, with sample numbers, what is the same for all students.
+
+    The solutions pass, and blank answers don't. The numbers come from the student's seed alone, and
+    the text shows nothing that a solution computes.
+
+    Raises:
+        ValueError: One of these isn't so. The message names the cell.
+    """
+    shown, drawn = _shown(sheet), _drawn(sheet)
+    run = partial(_run, sheet, SAMPLE, SAMPLE, [probe for probe, _, _ in (*shown, *drawn)])
+    with ThreadPoolExecutor() as pool:
+        runs = [pool.submit(run), pool.submit(run, chance=1), pool.submit(run, blank=True)]
+        solved, again, blank = (each.result() for each in runs)
+    _require_passed(sheet, solved, "")
+    first, second, unsolved = map(_probed, (solved, again, blank))
+    for probe, cell, name in drawn:
+        if first.get(probe) != second.get(probe):
+            raise _error(
+                sheet,
+                cell,
+                f"gives `{name}` another value in every run, so the grader wouldn't have the"
+                ' student\'s. Draw it from `sheet.random("name")`, and sort any set that you use',
+            )
+    for probe, cell, text in shown:
+        if text in cell.visible and first[probe] != unsolved.get(probe):
+            raise _error(sheet, cell, f"shows {text}, whose value depends on a solution")
+    for question in sheet.own:
+        cells = sheet.cells_of(question.name)
+        if round(sum(x.points for x in blank if x.source in cells), 2) >= question.points:
+            raise _error(sheet, cells[-1], "gives a blank answer full points: add a test")
+
+
+def _run(
+    sheet: OwnSheet,
+    student: str,
+    seed: str,
+    probes: Sequence[Probe],
+    *,
+    chance: int = 0,
+    blank: bool = False,
+) -> list[Result]:
+    if not probes and not any(each.kind == "code" for each in sheet.cells):
+        return []
+    run = partial(run_cells, sheet, solutions(sheet, blank=blank), limits=Limits())
+    try:
+        return run(student=student, seed=seed, probes=probes, chance=chance)
+    except GraderError as problem:
+        raise ValueError(f"{sheet.path} could not be run: {problem}") from None
+
+
+def _require_passed(sheet: OwnSheet, results: Sequence[Result], whose: str) -> None:
+    by_probe = {probe: (cell, text) for probe, cell, text in _shown(sheet)}
+    for result in results:
+        source, failure = result.source, result.failure
+        if isinstance(source, Probe):
+            if failure and source in by_probe:
+                cell, text = by_probe[source]
+                problem = f"can't show {text}: {failure.text}. Set it above the question's answer"
+                raise _error(sheet, cell, problem)
+            continue
+        cell = source if isinstance(source, OwnCell) else sheet.cells[source.place]
+        if failure:
+            at = f" at `{result.statement.partition(chr(10))[0][:80]}`" if result.statement else ""
+            raise _error(sheet, cell, f"fails{whose}{at}: {failure.text}")
+        if cell.role is Role.TEST and result.points < cell.points:
+            raise _error(
+                sheet,
+                cell,
+                f"gives the solution {result.points:g} of {cell.points:g} points{whose}, because a"
+                " number at the end of a test is partial credit",
+            )
+
+
+def _shown(sheet: OwnSheet) -> list[tuple[Probe, OwnCell, str]]:
+    """Return a probe for each placeholder. A question's text has the values at its first answer."""
+    answers = {x.question: at for at, x in reversed([*enumerate(sheet.cells)]) if x.is_students}
+    places = [(min(answers.values(), default=len(sheet.cells)), x) for x in sheet.intro]
+    places += [
+        (max(at, answers.get(cell.question, len(sheet.cells))), cell)
+        for at, cell in enumerate(sheet.cells)
+    ]
+    return [
+        (Probe(place, f"format({found[1]}, {found[2] or ''!r})"), cell, found[0])
+        for place, cell in places
+        if cell.kind == "markdown"
+        for found in PLACEHOLDER.finditer(cell.text)
+    ]
+
+
+def _drawn(sheet: OwnSheet) -> list[tuple[Probe, OwnCell, str]]:
+    """Return a probe for each variable that a given cell sets, if it holds plain data."""
+    return [
+        (Probe(at + 1, f"repr({name}) if isinstance({name}, {_PLAIN_TYPES}) else None"), cell, name)
+        for at, cell in enumerate(sheet.cells)
+        if cell.kind == "code" and cell.role is Role.GIVEN
+        for name in sorted(usage_of(cell.text).bound)
+    ]
+
+
+def _probed(results: Sequence[Result]) -> dict[Probe, str]:
+    return {
+        each.source: re.sub(r" at 0x[\da-fA-F]+>", ">", str(each.value))
+        for each in results
+        if isinstance(each.source, Probe) and not each.failure
+    }
+
+
+def _error(sheet: OwnSheet, cell: OwnCell, problem: str) -> CellError:
+    return CellError(sheet.path, cell.number, cell.text, problem)

@@ -1,0 +1,146 @@
+"""Run an instructor's cells and tests around a set of answers, in the grader's sandbox.
+
+The cells run from top to bottom, as in nbgrader. The instructor's come from their notebook, never
+from a submission. An answer that a hidden test calls can see that test's input, so no value or
+error message of such a run may be shown to a student.
+"""
+
+from __future__ import annotations
+
+import ast
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from redislab.sheets.own.variables import open_names
+from redislab.sheets.own.written import Written
+from redislab.sheets.own_sheet import OwnCell, OwnSheet, Role
+from redislab.sheets.runner.cellcode import parse
+from redislab.sheets.runner.sandbox import CellFailure, Limits, running
+from redislab.sheets.submissions.submission import Submission
+
+
+@dataclass(frozen=True)
+class Probe:
+    """An expression to evaluate before the instructor's cell with the index `place`."""
+
+    place: int
+    expression: str
+
+
+@dataclass(frozen=True)
+class Result:
+    """What came of one cell or probe.
+
+    Attributes:
+        source: What ran.
+        failure: Why it failed, or None.
+        statement: The statement that failed, or "".
+        value: The value of a probe, or of a test's last expression.
+        clashes: The instructor's names that an answer's function uses for something else.
+    """
+
+    source: OwnCell | Written | Probe
+    failure: CellFailure | None = None
+    statement: str = ""
+    value: object = None
+    clashes: tuple[str, ...] = ()
+
+    @property
+    def points(self) -> float:
+        """A test's points. As in nbgrader, a number at its end is partial credit."""
+        if self.failure or not isinstance(self.source, OwnCell):
+            return 0
+        if isinstance(self.value, int | float) and not isinstance(self.value, bool):
+            return 0 if math.isnan(self.value) else max(0, min(self.value, self.source.points))
+        return self.source.points
+
+
+def run_cells(
+    sheet: OwnSheet,
+    answers: Sequence[Written],
+    *,
+    student: str,
+    seed: str,
+    limits: Limits,
+    probes: Sequence[Probe] = (),
+    chance: int = 0,
+) -> list[Result]:
+    """Run a sheet with one student's numbers, and return the results in the order of the run.
+
+    Args:
+        sheet: The instructor's sheet.
+        answers: The cells that stand in the place of its answer cells.
+        student: The student's ID.
+        seed: The seed of their numbers.
+        limits: The resource limits.
+        probes: Expressions to evaluate on the way.
+        chance: The seed of what the student's seed doesn't decide, such as `random.random()`.
+
+    Raises:
+        GraderError: The notebook could not be run.
+    """
+    given = [(at, x) for at, x in enumerate(sheet.cells) if x.kind == "code" and not x.is_students]
+    placed: list[tuple[int, int, OwnCell | Written | Probe]] = [
+        *((each.place, 0, each) for each in probes),
+        *((at, 1, each) for at, each in given),
+        # A copy of a blank answer cell must not undo the answer.
+        *((each.place, 2 if each.is_unchanged else 3, each) for each in answers if each.is_code),
+    ]
+    placed.sort(key=lambda each: each[:2])
+    steps = [step for _, _, step in placed]
+    setup = (
+        f"from redislab.sheets import Sheet\nstudent, seed = {student!r}, {seed!r}\n"
+        f'sheet = Sheet({sheet.name!r}, student=student, seed=seed, include="")'
+    )
+    texts = [setup, *(_code(step, f"_result_{at}") for at, step in enumerate(steps, 1))]
+    ours: dict[int, set[str]] = {0: set()} | {
+        at: open_names(sheet, place)
+        for at, (place, _, step) in enumerate(placed, 1)
+        if not isinstance(step, Written)
+    }
+    work = Submission(sheet.path, tuple(texts), sheet.name, 1, student, seed)
+    watched = {f"_result_{at}": "" for at in ours}
+    results = []
+    with running(work, watched, limits, givens=ours, chance=chance) as sandbox:
+        for at, step in enumerate(steps, 1):
+            failure = sandbox.problems.get(at)
+            values = [x.answer for x in sandbox.values.get(f"_result_{at}", ()) if x.cell == at]
+            if failure is None and at in ours and not values:
+                failure = CellFailure("it did not run to its end", is_environment_error=True)
+            statement = _failed_statement(step, failure)
+            value = values[-1] if values else None
+            results.append(Result(step, failure, statement, value, sandbox.clashes.get(at, ())))
+    return results
+
+
+def solutions(sheet: OwnSheet, *, blank: bool = False) -> list[Written]:
+    """Return the instructor's answers, or the answer cells as they are handed out."""
+    return [
+        Written(at, each.visible if blank else each.text, each.kind == "code", is_answer=True)
+        for at, each in enumerate(sheet.cells)
+        if each.is_students
+    ]
+
+
+def statements_of(code: str) -> list[str]:
+    """Return a cell's statements, without comments and in one way of writing them."""
+    return [ast.unparse(each.node) for each in parse(code).statements]
+
+
+def _code(step: OwnCell | Written | Probe, result: str) -> str:
+    """Return a step's code. The instructor's ends by setting the variable `result`."""
+    if isinstance(step, Written):
+        return step.text
+    if isinstance(step, Probe):
+        return f"{result} = {step.expression}"
+    nodes, lines = [each.node for each in parse(step.text).statements], statements_of(step.text)
+    if step.role is Role.TEST and nodes and isinstance(nodes[-1], ast.Expr):
+        return "\n".join([*lines[:-1], f"{result} = ({lines[-1]})"])
+    return "\n".join([*lines, f"{result} = None"])
+
+
+def _failed_statement(step: OwnCell | Written | Probe, failure: CellFailure | None) -> str:
+    if failure is None or not isinstance(step, OwnCell) or failure.statement < 0:
+        return ""
+    return "".join(statements_of(step.text)[failure.statement : failure.statement + 1])

@@ -1,0 +1,70 @@
+"""Follow the global names in an instructor's notebook: whose they are, and where they clash."""
+
+from __future__ import annotations
+
+import ast
+import re
+from functools import lru_cache
+
+from redislab.labs.cells.names import NameUsage, name_usage
+from redislab.sheets.own_sheet import CellError, OwnSheet
+from redislab.sheets.runner.cellcode import parse
+
+
+@lru_cache(maxsize=1024)
+def usage_of(code: str) -> NameUsage:
+    """Return the global names that a cell reads and binds."""
+    return name_usage(ast.Module([each.node for each in parse(code).statements], []))
+
+
+def open_names(sheet: OwnSheet, place: int) -> set[str]:
+    """Return the names that the answers above the cell with this index may have changed.
+
+    They are those that a solution or its starter code changes, until the instructor sets them anew.
+    """
+    names: set[str] = set()
+    by_functions: set[str] = set()
+    for cell in (each for each in sheet.cells[:place] if each.kind == "code"):
+        usage = usage_of(cell.text)
+        by_functions |= usage.assigned_by_functions
+        if cell.is_students:
+            names |= usage.bound | usage_of(cell.visible).bound
+        else:
+            names -= usage.replaced
+    return names | by_functions
+
+
+def check_variables(sheet: OwnSheet) -> None:
+    """Raise CellError if a cell would work with the solutions, but not with a student's answers."""
+    reserved = {
+        each.name: f"the answer to the included question {each}" for each in sheet.references
+    }
+    reserved["sheet"] = "the sheet itself"
+    visible = "\n".join(each.visible for each in (*sheet.intro, *sheet.cells))
+    mentioned = set(re.findall(r"\w+", visible)) | set(re.findall(r"\w+", visible, re.ASCII))
+    given: set[str] = set()
+    only_in_solutions: set[str] = set()
+    for cell in (each for each in sheet.cells if each.kind == "code"):
+        usage, problem = usage_of(cell.text), ""
+        if taken := sorted((usage.bound | usage_of(cell.visible).bound) & reserved.keys()):
+            problem = f"sets `{taken[0]}`, which is {reserved[taken[0]]}: use another name"
+        elif cell.is_students:
+            # A name that a solution imports or defines for itself is in no student's answer.
+            private = _imported(cell.text) - _imported(cell.visible) | (usage.bound - mentioned)
+            only_in_solutions |= private - given
+        elif unknown := sorted((usage.read - usage.bound) & only_in_solutions):
+            problem = (
+                f"uses `{unknown[0]}`, which only a solution sets, so a student's right answer"
+                " would fail. Define it in this cell, or name it in the question"
+            )
+        else:
+            given |= usage.bound
+            only_in_solutions -= usage.bound
+        if problem:
+            raise CellError(sheet.path, cell.number, cell.text, problem)
+
+
+def _imported(code: str) -> set[str]:
+    imports = (x.node for x in parse(code).statements)
+    nodes: list[ast.stmt] = [x for x in imports if isinstance(x, ast.Import | ast.ImportFrom)]
+    return name_usage(ast.Module(nodes, [])).bound
