@@ -17,6 +17,9 @@ TEXT_STUB = "YOUR ANSWER HERE"
 PLACEHOLDER = re.compile(r"\{\{ +([^\W\d]\w*)(?::([^{}\s]+))? +\}\}")
 """A variable in Markdown, with an optional format. LaTeX and hash tags have no such spaces."""
 
+POINTS = "{{ __points }}"
+"""Stands below a question's heading, until the language of a handout is known."""
+
 Values = Mapping[tuple[int, str], str]
 """One student's text for each placeholder, by the cell's number and the placeholder."""
 
@@ -115,7 +118,7 @@ class OwnSheet(Selection):
 
         def fill(cell: OwnCell) -> OwnCell:
             text, visible = (
-                PLACEHOLDER.sub(lambda found: values[cell.number, found[0]], each)
+                PLACEHOLDER.sub(lambda found: values.get((cell.number, found[0]), found[0]), each)
                 for each in (cell.text, cell.visible)
             )
             return replace(cell, text=text, visible=visible)

@@ -4,6 +4,7 @@ import csv
 import gzip
 import json
 import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -164,7 +165,7 @@ def test_a_practice_sheet_is_marked_and_shows_solutions_for_its_own_numbers(page
     assert solution in page.text("[data-question=received] .sheet-solution")
 
     page.press("Close")
-    given = make_sheet(tmp_path, OWN_SHEET)
+    given = make_sheet(tmp_path, shutil.copy(OWN_SHEET, tmp_path))
     page.open_sheet(given)
     assert "Show the solution" not in page.text()
     check_instructors_own_sheet_is_solved_and_graded(page, given, tmp_path)
@@ -194,7 +195,7 @@ def check_instructors_own_sheet_is_solved_and_graded(page, given, tmp_path):
     nbformat.validate(read_notebook(handed_in))
     words = read_notebook(given)["cells"][-1] | {"source": ["Some/all log in again."]}
     assert read_notebook(handed_in)["cells"][-1] == words
-    row = grade(handed_in.parent, "--sheet", OWN_SHEET)["week-5"]
+    row = grade(handed_in.parent, "--sheet", tmp_path / OWN_SHEET.name)["week-5"]
     assert [row[f"question {number}"] for number in (1, 2, 3)] == ["2", "2", "3"], row
     assert "Question 4 (sessions): It is graded by hand" in row["notes"]
 

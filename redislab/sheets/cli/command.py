@@ -159,7 +159,7 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "--accept-changes",
         action="store_true",
-        help="grade even though your own questions have changed since the handout",
+        help="grade even though you have corrected the tests, solutions or text of your questions",
     )
     add(
         "--edition",

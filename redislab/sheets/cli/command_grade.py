@@ -144,14 +144,15 @@ def _check_own_sheet(
     """Raise ValueError if a question has changed since the handout, or its tests don't work."""
     by_stamp = {x.work.stamp: x.name for x in tasks if stamps.is_genuine(x.work.stamp, own, key)}
     for stamp, file in by_stamp.items():
-        if changes := "; ".join(stamps.changes(stamp, own, key)):
-            change = f"{own.path} is not what {file} was made from: {changes}."
-            if not accept_changes:
-                raise ValueError(
-                    f"nothing was graded, because {change} Restore the notebook that you handed"
-                    " out. If you have only corrected a test or a typo, and every student's numbers"
-                    " are the same, add --accept-changes."
-                )
+        changes, has_same_numbers = stamps.changes(stamp, own, key)
+        change = f"{own.path} is not what {file} was made from: {'; '.join(changes)}."
+        if changes and not (accept_changes and has_same_numbers):
+            advice = "If you have corrected a test, a solution or the text, add --accept-changes."
+            raise ValueError(
+                f"nothing was graded, because {change} Restore the notebook that you handed out. "
+                + (advice if has_same_numbers else "The students' numbers may depend on that.")
+            )
+        if changes:
             print_line(f"Accepted: {change}")
     prove(own)  # or a package that is missing here would cost everyone the points
 

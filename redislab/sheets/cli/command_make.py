@@ -24,7 +24,7 @@ from redislab.sheets.handout.privacy import (
 )
 from redislab.sheets.handout.unedited import is_unedited
 from redislab.sheets.own.proof import prove
-from redislab.sheets.own_sheet import OwnSheet
+from redislab.sheets.own_sheet import POINTS, OwnSheet
 from redislab.sheets.roster.classlist import Roster, Student, read_roster
 from redislab.sheets.seeds import SAMPLE, normalize_id
 from redislab.sheets.sheet import Sheet
@@ -110,6 +110,8 @@ def make(options: argparse.Namespace) -> int:
         size = f"{plural(len(points), 'question')}, {plural(sum(points.values()), 'point')}"
     what = f"sheet {chosen.name} ({chosen.title}, {size})"
     print_line(f"Made {plural(len(students), 'notebook')} of {what}: {where}")
+    if isinstance(chosen, OwnSheet):
+        print_line(f"Back up {chosen.path} with the key. Grading needs both, and Git ignores both.")
     if moodle:
         print_line(f"Feedback files to upload to Moodle: {moodle.path}")
     if options.print and ".pdf" not in suffixes:
@@ -246,8 +248,15 @@ def _print_answers(sheet: Sheet) -> None:
         print_line(f"   {solved.why}")
         print_line()
     if isinstance(sheet.entry, OwnSheet):
-        # The text has the student's numbers, which the solution refers to by name.
-        for cell in sheet.entry.cells:
-            if cell.question and (cell.is_students or cell.kind == "markdown"):
-                print_line(textwrap.indent(cell.text, "   ") if cell.is_students else cell.text)
-                print_line()
+        _print_own_answers(sheet.entry, titles)
+
+
+def _print_own_answers(own: OwnSheet, titles: dict[str, str]) -> None:
+    """Print each solution after its question's text, which has the student's numbers."""
+    for question in own.own:
+        print_line(f"{titles[question.name]} ({plural(question.points, 'point')})")
+        for cell in own.cells_of(question.name):
+            text = cell.text.rpartition(POINTS)[2].strip("\n")
+            if text and (cell.is_students or cell.kind == "markdown"):
+                print_line(textwrap.indent(text, "   " if cell.is_students else "   > "))
+        print_line()

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from redislab import paths
-from redislab.sheets.catalog import CatalogEntry
+from redislab.sheets.catalog import CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
 from redislab.sheets.handout.course_key import key_fingerprint
 from redislab.sheets.handout.privacy import keep_private
@@ -22,7 +22,13 @@ from redislab.sheets.sheet import Sheet
 
 def own_sheet_of(options: argparse.Namespace) -> OwnSheet | None:
     """Read the instructor's notebook, if the options name one in place of one of our sheets."""
-    if not (options.sheet or "").lower().endswith(".ipynb"):
+    if options.sheet is None:
+        return None
+    if not options.sheet.lower().endswith(".ipynb"):
+        try:
+            find_sheet(options.sheet)
+        except ValueError as problem:
+            raise ValueError(f"{problem}. For a sheet of your own, name its .ipynb file") from None
         return None
     path = paths.expand(options.sheet)
     keep_private([path])

@@ -12,7 +12,7 @@ from redislab.sheets.catalog import find_sheet
 from redislab.sheets.grader.results import NOTHING_SUBMITTED
 from redislab.sheets.handout.notebooks import headings
 from redislab.sheets.own_sheet import OwnSheet
-from redislab.sheets.submissions.records import NOT_GRADED, Grade, Mark
+from redislab.sheets.submissions.records import BY_HAND, NOT_GRADED, Grade, Mark
 
 _STYLE = """
 :root { color-scheme: light dark; --page: #fff; --text: #1f2328; --line: #d0d7de; --code: #f3f5f7;
@@ -89,7 +89,7 @@ def _page(grade: Grade, own: OwnSheet | None) -> str:
     for number, mark in enumerate(grade.marks, 1):
         # The numbers in the headings are those of the newest edition.
         heading = re.sub(r"^\d+\. ", "", titles.get(mark.question, mark.question))
-        is_reviewed = not grade.held and mark.words == tr(NOT_GRADED)
+        is_reviewed = not grade.held and _is_pending(mark)
         shown = replace(mark, words="") if is_reviewed else mark
         parts.append(_question_section(shown, f"{number}. {heading}", mark.question in in_words))
     # A notebook can hold half of a surrogate pair, which no file can be written with.
@@ -99,7 +99,7 @@ def _page(grade: Grade, own: OwnSheet | None) -> str:
 def _question_section(mark: Mark, title: str, is_in_words: bool) -> str:
     kind = "full" if mark.points >= mark.possible else "some" if mark.points else "none"
     score = _score(mark.points, mark.possible)
-    if mark.words == tr(NOT_GRADED):
+    if _is_pending(mark):
         kind, score = "some", tr("? of {possible} points", possible=mark.possible)
     lines = [
         f"<section><header><h2>{html.escape(title)}</h2>",
@@ -111,6 +111,11 @@ def _question_section(mark: Mark, title: str, is_in_words: bool) -> str:
     if kind != "full" and mark.right:
         lines.append(_block(tr("A correct solution"), mark.right) + _paragraph(mark.why))
     return "\n".join([*lines, "</section>"])
+
+
+def _is_pending(mark: Mark) -> bool:
+    """Whether the instructor has yet to set a question's points."""
+    return mark.words in {tr(NOT_GRADED), tr(BY_HAND)}
 
 
 def _score(points: float, possible: int) -> str:

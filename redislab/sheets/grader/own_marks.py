@@ -11,12 +11,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from redislab.i18n import join_list, join_sentences, tr, trc
-from redislab.sheets.own.running import Result, run_cells, statements_of
+from redislab.sheets.own.running import Result, lines_of, run_cells
 from redislab.sheets.own.written import Written, misplaced, written_cells
 from redislab.sheets.own_sheet import OwnCell, OwnQuestion, OwnSheet, Role
 from redislab.sheets.parsing.forms import TEXT_MAX
 from redislab.sheets.runner.sandbox import CellFailure, Limits
-from redislab.sheets.submissions.records import NOT_GRADED, Mark, Task
+from redislab.sheets.submissions.records import BY_HAND, Mark, Task
 
 
 def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[tuple[Mark, str]]:
@@ -54,7 +54,7 @@ def _mark(
     if not answer and any(each.is_answer for each in written):
         return replace(mark, words=tr("Not answered.")), ""
     if question.is_in_words and answer:
-        return replace(mark, words=tr(NOT_GRADED)), tr("It is graded by hand.")
+        return replace(mark, words=tr(BY_HAND)), tr("It is graded by hand.")
     losses = (_loss(cell, x) for cell, x in tests if x.failure or x.points < cell.points)
     words = join_sentences(list(dict.fromkeys(losses)))
     doubt = _doubt(written, results)
@@ -71,9 +71,8 @@ def _loss(test: OwnCell, result: Result) -> str:
             points=round(result.points, 2),
             possible=test.points,
         )
-    if result.statement in statements_of(test.visible):
-        first = result.statement.partition("\n")[0][:200]
-        return tr("This test failed: {test}.", test=f"`{first}`")
+    if result.line in map(str.strip, lines_of(test.visible)):
+        return tr("This test failed: {test}.", test=f"`{result.line[:200]}`")
     return tr("A hidden test failed.")
 
 

@@ -224,8 +224,10 @@ def for_paper(entry: CatalogEntry, sheet: Sheet) -> Notebook:
 def _with_own_cells(notebook: Notebook, entry: CatalogEntry, *, solved: bool = False) -> Notebook:
     if not isinstance(entry, OwnSheet):
         return notebook
-    notebook["metadata"]["redislab"] |= {"format": OWN_FORMAT_VERSION, "handout": entry.stamp}
-    return own_cells.with_own_cells(notebook, entry, solutions=solved)
+    about = notebook["metadata"]["redislab"]
+    about |= {"format": OWN_FORMAT_VERSION, "handout": entry.stamp}
+    with use_language(about.get("language", ENGLISH)):
+        return own_cells.with_own_cells(notebook, entry, solutions=solved)
 
 
 def _without_solutions(notebook: Notebook) -> Notebook:

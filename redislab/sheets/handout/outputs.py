@@ -67,8 +67,9 @@ class Outputs:
         if not self._force and (foreign := [path for path in existing if not self.is_own(path)]):
             raise ValueError(
                 f"nothing was written, because that would replace {privacy.list_paths(foreign)}:"
-                " edited, or made by something else, or for another sheet, key or edition. Check"
-                " --key, choose another place for the output, or add --force to replace anyway."
+                " edited, or made by something else, or for another sheet, key or edition, or"
+                " before your own questions changed. Check --key, choose another place for the"
+                " output, or add --force to replace anyway."
             )
         self._require_ignored(paths)
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from redislab.i18n import ENGLISH, tr, use_language
 from redislab.sheets.catalog import SHEETS, CatalogEntry
-from redislab.sheets.own_sheet import OwnCell, OwnSheet
+from redislab.sheets.own_sheet import POINTS, OwnCell, OwnSheet
 from redislab.sheets.seeds import SAMPLE
 
 Cell = dict[str, Any]
@@ -37,10 +37,10 @@ def source_of(sheet: OwnSheet, language: str, load: Loader) -> dict[str, Any]:
 
 def with_own_cells(notebook: dict[str, Any], sheet: OwnSheet, *, solutions: bool) -> dict[str, Any]:
     """Add the instructor's cells to a personalized `source_of`. Hidden tests are never added."""
-    intro = [_handed_out(each, solutions) for each in sheet.intro if each.is_handed_out]
+    intro = [_handed_out(sheet, each, solutions) for each in sheet.intro if each.is_handed_out]
     if not (intro and "".join(intro[0]["source"]).startswith("# ")):
         intro.insert(0, _cell("markdown", "title", f"# {sheet.title}", {}))
-    own = [_handed_out(each, solutions) for each in sheet.cells if each.is_handed_out]
+    own = [_handed_out(sheet, each, solutions) for each in sheet.cells if each.is_handed_out]
     return notebook | {"cells": [*intro, *notebook["cells"], *own]}
 
 
@@ -82,7 +82,7 @@ def _included(sheet: OwnSheet, load: Loader) -> Iterator[Cell]:
                 is_inside = False
 
 
-def _handed_out(cell: OwnCell, solutions: bool) -> Cell:
+def _handed_out(sheet: OwnSheet, cell: OwnCell, solutions: bool) -> Cell:
     """Return a new cell, so that no output or metadata of the instructor's comes along."""
     metadata: dict[str, Any] = {
         "redislab": {"cell": cell.id, "question": cell.question, "role": str(cell.role)},
@@ -91,6 +91,10 @@ def _handed_out(cell: OwnCell, solutions: bool) -> Cell:
     if not cell.is_students:
         metadata["editable"] = False
     text = cell.text if solutions and cell.is_students else cell.visible
+    if POINTS in text:
+        points = next(each.points for each in sheet.own if each.name == cell.question)
+        size = tr("*1 point*") if points == 1 else tr("*{points} points*", points=points)
+        text = text.replace(POINTS, size)
     is_heading = cell.id.startswith("heading ")  # it has the number of its answer
     made = _cell(cell.kind, f"{'heading' if is_heading else 'own'}-{cell.number}", text, metadata)
     return made | ({"attachments": dict(cell.attachments)} if cell.attachments else {})

@@ -1,6 +1,6 @@
 """Notice that an instructor's questions have changed since they were handed out.
 
-Each handed-out sheet has a stamp: a checksum of each question, and a signature of them all. Both
+Each handed-out sheet has a stamp: checksums of each question, and a signature of them all. These
 depend on the course key, so a student can neither guess a solution from a checksum, nor stop the
 grading of the class with a stamp of their own.
 """
@@ -11,7 +11,9 @@ import hmac
 import json
 from dataclasses import replace
 
-from redislab.sheets.own_sheet import OwnSheet
+from redislab.sheets.own_sheet import OwnSheet, Role
+
+_DIGITS = 6
 
 
 def stamped(sheet: OwnSheet, key: str) -> OwnSheet:
@@ -26,31 +28,41 @@ def is_genuine(stamp: str, sheet: OwnSheet, key: str) -> bool:
     return signature == _digest(key, sheet.name, checksums)
 
 
-def changes(stamp: str, sheet: OwnSheet, key: str) -> list[str]:
-    """Say how a sheet differs from the version that has this genuine stamp."""
+def changes(stamp: str, sheet: OwnSheet, key: str) -> tuple[list[str], bool]:
+    """Compare a sheet with the version that has this genuine stamp.
+
+    Returns:
+        The differences, and whether the students had every question with the same numbers.
+    """
     before, now = stamp.split(".")[:-1], _checksums(sheet, key)
-    found = [f"{label} is new or has changed" for label, x in now.items() if x not in before]
+    foundations = {each[:_DIGITS] for each in before}
+    others = [label for label, each in now.items() if each[:_DIGITS] not in foundations]
+    if others:
+        return [f"{others[0]} is new, or the code that students got for it has changed"], False
+    found = [f"{label} has changed" for label, each in now.items() if each not in before]
     if not found and before != list(now.values()):
-        return ["questions were removed or reordered"]
-    return found
+        found = ["questions were removed or reordered"]
+    return found, True
 
 
 def _checksums(sheet: OwnSheet, key: str) -> dict[str, str]:
-    """Return each question's checksum, by a label for messages."""
-    parts: list[tuple[str, object]] = [(str(each), str(each)) for each in sheet.references]
+    """Return, by a label for messages, the checksums of each question's numbers and its whole."""
+    parts: list[tuple[str, object, object]] = [(str(x), str(x), "") for x in sheet.references]
+    code: list[list[str]] = []  # that of earlier questions can decide the numbers, too
     for question in sheet.own:
         cells = sheet.cells_of(question.name)
-        # Without the question's number, which changes if another question is added.
+        code += [_trimmed(x.visible, "") for x in cells if x.kind == "code" and x.role != Role.TEST]
+        # Without the question's number, which changes if another question is removed.
         number = f"## {len(parts) + 1}. "
-        content = [
+        whole = [
             (x.role, x.points, *(_trimmed(text, number) for text in (x.text, x.visible)))
             for x in cells
         ]
         label = f"{question.name}, cells {min(x.number for x in cells)} to {cells[-1].number}"
-        parts.append((label, [question.name, content]))
+        parts.append((label, [question.name, *code], whole))
     return {
-        f"question {number} ({label})": _digest(key, sheet.name, content)
-        for number, (label, content) in enumerate(parts, 1)
+        f"question {number} ({label})": "".join(_digest(key, sheet.name, each) for each in content)
+        for number, (label, *content) in enumerate(parts, 1)
     }
 
 
@@ -59,4 +71,6 @@ def _trimmed(text: str, number: str) -> list[str]:
 
 
 def _digest(key: str, *content: object) -> str:
-    return hmac.digest(key.encode(), json.dumps(["stamp", *content]).encode(), "sha256").hex()[:6]
+    return hmac.digest(key.encode(), json.dumps(["stamp", *content]).encode(), "sha256").hex()[
+        :_DIGITS
+    ]

@@ -5,12 +5,21 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import partial
 
 from redislab.sheets.bridge.messages import GraderError
 from redislab.sheets.own.running import Probe, Result, run_cells, solutions
 from redislab.sheets.own.variables import usage_of
-from redislab.sheets.own_sheet import PLACEHOLDER, CellError, OwnCell, OwnSheet, Role, Values
+from redislab.sheets.own_sheet import (
+    PLACEHOLDER,
+    POINTS,
+    CellError,
+    OwnCell,
+    OwnSheet,
+    Role,
+    Values,
+)
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.seeds import SAMPLE
 
@@ -40,9 +49,15 @@ def prove(sheet: OwnSheet) -> None:
         ValueError: One of these isn't so. The message names the cell.
     """
     shown, drawn = _shown(sheet), _drawn(sheet)
-    run = partial(_run, sheet, SAMPLE, SAMPLE, [probe for probe, _, _ in (*shown, *drawn)])
+    run = partial(_run, student=SAMPLE, seed=SAMPLE, probes=[x for x, _, _ in (*shown, *drawn)])
+    # As on a student's computer: without the hidden tests, and with another chance.
+    visible = (replace(x, text=x.visible) if x.role is Role.TEST else x for x in sheet.cells)
     with ThreadPoolExecutor() as pool:
-        runs = [pool.submit(run), pool.submit(run, chance=1), pool.submit(run, blank=True)]
+        runs = [
+            pool.submit(run, sheet),
+            pool.submit(run, replace(sheet, cells=tuple(visible)), chance=1),
+            pool.submit(run, sheet, blank=True),
+        ]
         solved, again, blank = (each.result() for each in runs)
     _require_passed(sheet, solved, "")
     first, second, unsolved = map(_probed, (solved, again, blank))
@@ -51,8 +66,8 @@ def prove(sheet: OwnSheet) -> None:
             raise _error(
                 sheet,
                 cell,
-                f"gives `{name}` another value in every run, so the grader wouldn't have the"
-                ' student\'s. Draw it from `sheet.random("name")`, and sort any set that you use',
+                f"gives `{name}` another value for the student than for the grader. Draw it from a"
+                ' new `sheet.random("name")` in this cell, and sort any set that you use',
             )
     for probe, cell, text in shown:
         if text in cell.visible and first[probe] != unsolved.get(probe):
@@ -93,14 +108,15 @@ def _require_passed(sheet: OwnSheet, results: Sequence[Result], whose: str) -> N
             continue
         cell = source if isinstance(source, OwnCell) else sheet.cells[source.place]
         if failure:
-            at = f" at `{result.statement.partition(chr(10))[0][:80]}`" if result.statement else ""
+            at = f" at `{result.line[:80]}`" if result.line else ""
             raise _error(sheet, cell, f"fails{whose}{at}: {failure.text}")
-        if cell.role is Role.TEST and result.points < cell.points:
+        is_excess = isinstance(result.value, int | float) and result.value > max(cell.points, 1)
+        if cell.role is Role.TEST and (result.points < cell.points or is_excess):
             raise _error(
                 sheet,
                 cell,
-                f"gives the solution {result.points:g} of {cell.points:g} points{whose}, because a"
-                " number at the end of a test is partial credit",
+                f"ends with the value {result.value}{whose}, which is taken for the solution's"
+                f" points, out of {cell.points:g}. End it with an `assert`, or with the points",
             )
 
 
@@ -117,6 +133,7 @@ def _shown(sheet: OwnSheet) -> list[tuple[Probe, OwnCell, str]]:
         for place, cell in places
         if cell.kind == "markdown"
         for found in PLACEHOLDER.finditer(cell.text)
+        if found[0] != POINTS
     ]
 
 

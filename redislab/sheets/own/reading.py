@@ -13,8 +13,16 @@ from urllib.parse import unquote
 
 from redislab.sheets.handout.source_check import has_solution_label
 from redislab.sheets.own import markers
-from redislab.sheets.own.variables import check_variables
-from redislab.sheets.own_sheet import PLACEHOLDER, CellError, OwnCell, OwnQuestion, OwnSheet, Role
+from redislab.sheets.own.variables import check_variables, usage_of
+from redislab.sheets.own_sheet import (
+    PLACEHOLDER,
+    POINTS,
+    CellError,
+    OwnCell,
+    OwnQuestion,
+    OwnSheet,
+    Role,
+)
 from redislab.sheets.runner.cellcode import parse
 from redislab.sheets.selection import Selection, select
 from redislab.sheets.submissions.submission import UnreadableError, read_cells
@@ -31,6 +39,7 @@ _ROLES = {
     (False, True): Role.TEST,
 }
 _CODE_OR_HEADING = re.compile(r"(?s:```.*?```)|^(#{1,4}) +(.+?)[ #]*$", re.MULTILINE)
+_IN_BRACES = re.compile(r"\{\{( *(\w+)[^{}\n]*)\}\}")
 _OWN_NUMBER = re.compile(r"^(?:(?:Question|Exercise|Problem|Task|Q) *\d+[.:)]?|\d+[.:)])(?: +|$)")
 
 
@@ -48,6 +57,8 @@ def read_own_sheet(path: Path, encoding: str | None = None) -> OwnSheet:
         raise ValueError(f"{path} has {len(stored)} cells, and the limit is {CELLS_MAX}")
     cells = [_read_cell(path, number, each) for number, each in enumerate(stored, 1)]
     _check_ids(path, cells)
+    variables = {name for x in cells if x.kind == "code" for name in usage_of(x.text).bound}
+    cells = [_with_placeholders(path, x, variables) if x.kind == "markdown" else x for x in cells]
     selection, intro, body = _split_at_sheet(path, cells)
     own: list[OwnQuestion] = []
     grouped: list[OwnCell] = []
@@ -55,6 +66,8 @@ def read_own_sheet(path: Path, encoding: str | None = None) -> OwnSheet:
         if any(each.is_students for each in group):
             question, group = _question(path, group, selection, len(own))  # noqa: PLW2901
             own.append(question)
+        elif headings := _headings(group):
+            raise _unanswered_heading(path, group[headings[0][1]], headings[0][2])
         grouped += group
     if not own and not selection.references:
         raise ValueError(
@@ -77,11 +90,41 @@ def _read_cell(path: Path, number: int, stored: Mapping[str, Any]) -> OwnCell:
         text, visible = markers.split(stored["source"], kind, role)
         if kind == "code" and (error := parse(text).error):
             raise ValueError(f"is not valid Python: {error}")  # noqa: TRY301
+        if role is Role.TEST and (idle := next(_idle_checks(text), None)):
+            raise ValueError(  # noqa: TRY301
+                f'has `{idle[:60]}`, which never fails: write `assert CONDITION, "message"`'
+            )
     except ValueError as problem:
         raise CellError(path, number, stored["source"], str(problem)) from None
     images = stored["attachments"]
     shown = {each: images[each] for each in images if _is_shown(each, visible)}
     return OwnCell(number, name or f"given {number}", kind, role, text, visible, points, "", shown)
+
+
+def _idle_checks(code: str) -> Iterator[str]:
+    """Yield the statements that look like a check, and pass whatever the answer is."""
+    for statement in parse(code).statements:
+        for node in ast.walk(statement.node):
+            match node:
+                case ast.Expr(ast.Compare() | ast.UnaryOp(ast.Not())) | ast.Assert(ast.Tuple()):
+                    yield ast.unparse(node)
+                case ast.Expr(ast.BoolOp(values=[*_, ast.Compare()])):
+                    yield ast.unparse(node)
+
+
+def _with_placeholders(path: Path, cell: OwnCell, variables: set[str]) -> OwnCell:
+    """Take `{{keys}}` for `{{ keys }}` if that is a variable. It could also be LaTeX."""
+
+    def spaced(found: re.Match[str]) -> str:
+        if found[2] not in variables:
+            return found[0]
+        if not PLACEHOLDER.fullmatch(placeholder := f"{{{{ {found[1].strip()} }}}}"):
+            problem = f"has {found[0]}, but only a variable can be shown: compute it in a cell"
+            raise CellError(path, cell.number, cell.text, problem)
+        return placeholder
+
+    text, visible = (_IN_BRACES.sub(spaced, each) for each in (cell.text, cell.visible))
+    return replace(cell, text=text, visible=visible)
 
 
 def _is_shown(attachment: str, text: str) -> bool:
@@ -199,36 +242,53 @@ def _question(
         problem = f"ends a question of {total:g} points: make that a whole number, at least 1"
         raise CellError(path, cells[-1].number, cells[-1].text, problem)
     points, number = round(total), len(selection.references) + index + 1
-    title, headed = _with_heading(cells, answer, number, points)
+    title, headed = _with_heading(path, cells, answer, number)
     question = OwnQuestion(answer.id, title, points, answer.role is Role.WORDS)
     return question, [replace(each, question=answer.id) for each in headed]
 
 
 def _with_heading(
-    cells: Sequence[OwnCell], answer: OwnCell, number: int, points: int
+    path: Path, cells: Sequence[OwnCell], answer: OwnCell, number: int
 ) -> tuple[str, list[OwnCell]]:
     """Number the highest heading above an answer, or add one. Return its title, and the cells."""
-    headings = [
-        (len(found[1]), at, found)
-        for at, cell in enumerate(cells[: cells.index(answer)])
-        if cell.kind == "markdown"
-        for found in _CODE_OR_HEADING.finditer(cell.visible)
-        if found[1]
-    ]
-    size = f"*{points} point{'' if points == 1 else 's'}*"
+    headings = _headings(cells[: cells.index(answer)])
     if not headings:
-        text = f"## {number}. {answer.id}\n\n{size}"
+        text = f"## {number}. {answer.id}\n\n{POINTS}"
         heading = OwnCell(answer.number, f"heading {answer.id}", "markdown", Role.GIVEN, text, text)
         return answer.id, [heading, *cells]
-    _, at, found = min(reversed(headings), key=lambda each: each[0])
+    level, at, found = min(reversed(headings), key=lambda each: each[0])
+    for other_level, other_at, other in headings:
+        if other_level == level and other is not found:
+            raise _unanswered_heading(path, cells[other_at], other)
     title = _OWN_NUMBER.sub("", found[2]) or answer.id
     before, after = found.string[: found.start()], found.string[found.end() :].lstrip("\n")
-    text = f"{before}## {number}. {title}\n\n{size}\n\n{after}".rstrip()
+    text = f"{before}## {number}. {title}\n\n{POINTS}\n\n{after}".rstrip()
     return _plain(title), [
         *cells[:at],
         replace(cells[at], text=text, visible=text),
         *cells[at + 1 :],
     ]
+
+
+def _headings(cells: Sequence[OwnCell]) -> list[tuple[int, int, re.Match[str]]]:
+    """Return each heading with its level and the index of its cell."""
+    return [
+        (len(found[1]), at, found)
+        for at, cell in enumerate(cells)
+        if cell.kind == "markdown"
+        for found in _CODE_OR_HEADING.finditer(cell.visible)
+        if found[1]
+    ]
+
+
+def _unanswered_heading(path: Path, cell: OwnCell, heading: re.Match[str]) -> CellError:
+    """Return the error for a section whose model answer may only lack its metadata."""
+    problem = (
+        f'has the heading "{heading[2]}", but no answer cell, so students would get all of that'
+        " section. Give its answer an nbgrader type. If it isn't a question, use bold text in place"
+        " of the heading"
+    )
+    return CellError(path, cell.number, cell.text, problem)
 
 
 def _plain(heading: str) -> str:

@@ -12,7 +12,7 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from redislab.sheets.own.variables import open_names
+from redislab.sheets.own.variables import hidden_names, open_names
 from redislab.sheets.own.written import Written
 from redislab.sheets.own_sheet import OwnCell, OwnSheet, Role
 from redislab.sheets.runner.cellcode import parse
@@ -35,21 +35,21 @@ class Result:
     Attributes:
         source: What ran.
         failure: Why it failed, or None.
-        statement: The statement that failed, or "".
+        line: The line that failed, or "".
         value: The value of a probe, or of a test's last expression.
         clashes: The instructor's names that an answer's function uses for something else.
     """
 
     source: OwnCell | Written | Probe
     failure: CellFailure | None = None
-    statement: str = ""
+    line: str = ""
     value: object = None
     clashes: tuple[str, ...] = ()
 
     @property
     def points(self) -> float:
         """A test's points. As in nbgrader, a number at its end is partial credit."""
-        if self.failure or not isinstance(self.source, OwnCell):
+        if self.failure or self.value is False or not isinstance(self.source, OwnCell):
             return 0
         if isinstance(self.value, int | float) and not isinstance(self.value, bool):
             return 0 if math.isnan(self.value) else max(0, min(self.value, self.source.points))
@@ -94,8 +94,8 @@ def run_cells(
         f'sheet = Sheet({sheet.name!r}, student=student, seed=seed, include="")'
     )
     texts = [setup, *(_code(step, f"_result_{at}") for at, step in enumerate(steps, 1))]
-    ours: dict[int, set[str]] = {0: set()} | {
-        at: open_names(sheet, place)
+    ours: dict[int, tuple[set[str], set[str]]] = {0: (set(), set())} | {
+        at: (open_names(sheet, place), hidden_names(step) if isinstance(step, OwnCell) else set())
         for at, (place, _, step) in enumerate(placed, 1)
         if not isinstance(step, Written)
     }
@@ -108,9 +108,9 @@ def run_cells(
             values = [x.answer for x in sandbox.values.get(f"_result_{at}", ()) if x.cell == at]
             if failure is None and at in ours and not values:
                 failure = CellFailure("it did not run to its end", is_environment_error=True)
-            statement = _failed_statement(step, failure)
+            line = _failed_line(step, failure)
             value = values[-1] if values else None
-            results.append(Result(step, failure, statement, value, sandbox.clashes.get(at, ())))
+            results.append(Result(step, failure, line, value, sandbox.clashes.get(at, ())))
     return results
 
 
@@ -123,8 +123,12 @@ def solutions(sheet: OwnSheet, *, blank: bool = False) -> list[Written]:
     ]
 
 
-def statements_of(code: str) -> list[str]:
-    """Return a cell's statements, without comments and in one way of writing them."""
+def lines_of(code: str) -> list[str]:
+    """Return a cell's lines as they run: without comments, and one for each simple statement."""
+    return [line for each in _statements(code) for line in each.split("\n")]
+
+
+def _statements(code: str) -> list[str]:
     return [ast.unparse(each.node) for each in parse(code).statements]
 
 
@@ -134,13 +138,13 @@ def _code(step: OwnCell | Written | Probe, result: str) -> str:
         return step.text
     if isinstance(step, Probe):
         return f"{result} = {step.expression}"
-    nodes, lines = [each.node for each in parse(step.text).statements], statements_of(step.text)
+    nodes, lines = [each.node for each in parse(step.text).statements], _statements(step.text)
     if step.role is Role.TEST and nodes and isinstance(nodes[-1], ast.Expr):
         return "\n".join([*lines[:-1], f"{result} = ({lines[-1]})"])
     return "\n".join([*lines, f"{result} = None"])
 
 
-def _failed_statement(step: OwnCell | Written | Probe, failure: CellFailure | None) -> str:
-    if failure is None or not isinstance(step, OwnCell) or failure.statement < 0:
+def _failed_line(step: OwnCell | Written | Probe, failure: CellFailure | None) -> str:
+    if failure is None or not isinstance(step, OwnCell) or failure.line < 1:
         return ""
-    return "".join(statements_of(step.text)[failure.statement : failure.statement + 1])
+    return "".join(lines_of(step.text)[failure.line - 1 : failure.line]).strip()

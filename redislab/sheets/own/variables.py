@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import ast
+import builtins
 import re
 from functools import lru_cache
 
 from redislab.labs.cells.names import NameUsage, name_usage
-from redislab.sheets.own_sheet import CellError, OwnSheet
+from redislab.sheets.own_sheet import CellError, OwnCell, OwnSheet, Role
 from redislab.sheets.runner.cellcode import parse
 
 
@@ -30,8 +31,15 @@ def open_names(sheet: OwnSheet, place: int) -> set[str]:
         if cell.is_students:
             names |= usage.bound | usage_of(cell.visible).bound
         else:
-            names -= usage.replaced
+            names -= usage.replaced - hidden_names(cell)
     return names | by_functions
+
+
+def hidden_names(cell: OwnCell) -> set[str]:
+    """Return the names that only a cell's hidden tests set. They end with that cell."""
+    if cell.role is not Role.TEST:
+        return set()
+    return usage_of(cell.text).bound - usage_of(cell.visible).bound
 
 
 def check_variables(sheet: OwnSheet) -> None:
@@ -44,10 +52,16 @@ def check_variables(sheet: OwnSheet) -> None:
     mentioned = set(re.findall(r"\w+", visible)) | set(re.findall(r"\w+", visible, re.ASCII))
     given: set[str] = set()
     only_in_solutions: set[str] = set()
+    only_in_hidden_tests: set[str] = set()
+    lasting = set(vars(builtins)) | {"student", "seed"}
     for cell in (each for each in sheet.cells if each.kind == "code"):
         usage, problem = usage_of(cell.text), ""
         if taken := sorted((usage.bound | usage_of(cell.visible).bound) & reserved.keys()):
             problem = f"sets `{taken[0]}`, which is {reserved[taken[0]]}: use another name"
+        elif files := [x for x in _modules(cell.text) if (sheet.path.parent / f"{x}.py").exists()]:
+            problem = f"imports {files[0]}.py, which students don't get: put its code into a cell"
+        elif unknown := sorted(usage.read & only_in_hidden_tests):
+            problem = f"uses `{unknown[0]}`, which only another cell's hidden tests set"
         elif cell.is_students:
             # A name that a solution imports or defines for itself is in no student's answer.
             private = _imported(cell.text) - _imported(cell.visible) | (usage.bound - mentioned)
@@ -58,10 +72,16 @@ def check_variables(sheet: OwnSheet) -> None:
                 " would fail. Define it in this cell, or name it in the question"
             )
         else:
-            given |= usage.bound
-            only_in_solutions -= usage.bound
+            given |= usage_of(cell.visible).bound
+            only_in_solutions -= usage_of(cell.visible).bound
         if problem:
             raise CellError(sheet.path, cell.number, cell.text, problem)
+        lasting |= usage.bound - hidden_names(cell)
+        only_in_hidden_tests = (only_in_hidden_tests | hidden_names(cell)) - lasting
+
+
+def _modules(code: str) -> list[str]:
+    return re.findall(r"^\s*(?:from|import) +(\w+)", code, re.MULTILINE)
 
 
 def _imported(code: str) -> set[str]:

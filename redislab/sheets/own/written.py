@@ -11,6 +11,7 @@ from fnmatch import fnmatchcase
 from redislab.sheets.own.variables import usage_of
 from redislab.sheets.own_sheet import PLACEHOLDER, OwnCell, OwnSheet, Role
 from redislab.sheets.submissions.submission import Submission, SubmittedCell
+from redislab.sheets.translation import fingerprint
 
 
 @dataclass(frozen=True)
@@ -43,7 +44,10 @@ def written_cells(sheet: OwnSheet, work: Submission) -> list[Written]:
             if cell.text.strip() and cell.role not in {Role.GIVEN, Role.TEST}:
                 found.append(Written(place, cell.text, cell.is_code))
             continue
-        is_unchanged = _is_as_handed_out(original, cell.text)
+        if work.fingerprints:
+            is_unchanged = fingerprint(cell.text) in work.fingerprints
+        else:
+            is_unchanged = _is_as_handed_out(original, cell.text)
         if original.is_students:
             # One wrong key in Jupyter changes a cell's type.
             found.append(Written(place, cell.text, original.kind == "code", True, is_unchanged))

@@ -18,6 +18,7 @@ import random
 import signal
 import sys
 import time
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
@@ -135,7 +136,7 @@ class _Notebook:
             wire.send(at=[cell, -1])
             self._cells.append(parse("" if (cell, -1) in self._skip else text))
         self._python = Interpreter(each.node for cell in self._cells for each in cell.statements)
-        self._given_cells: dict[int, list[str]] = dict(job["givens"])
+        self._given_cells: dict[int, list[list[str]]] = dict(job["givens"])
         self._unreached = dict.fromkeys(range(len(self._cells)), 0)  # first statement, by cell
         self._last: dict[str, Any] = {}
         self._sources: dict[int, tuple[Any, str]] = {}  # of functions and classes, by their id
@@ -162,12 +163,9 @@ class _Notebook:
             if cell not in self._given_cells:
                 self._run_cell(cell)
                 continue
-            used = {
-                name
-                for each in self._given_cells[cell]
-                for name in self._globals_used(names.get(each))
-            }
-            with givens.restored(self._given_cells[cell]) as changed:
+            open_names, hidden = self._given_cells[cell]
+            used = {name for each in open_names for name in self._globals_used(names.get(each))}
+            with givens.restored(open_names, hidden) as changed:
                 self._wire.send(clashes=sorted(changed & used), cell=cell)
                 self._run_cell(cell)
 
@@ -236,8 +234,8 @@ class _Notebook:
                 failure = self._run_statement(cell, index, statement)
                 if failure is not None and first is None:
                     first, is_grader_error = failure, _is_environment_error(failure)
-                    text = _describe_failure(failure)
-                    self._wire.send(problem=text, cell=cell, statement=index, ours=is_grader_error)
+                    text, line = _describe_failure(failure), _failed_line(failure)
+                    self._wire.send(problem=text, cell=cell, line=line, ours=is_grader_error)
                 # Continue after an error of the grader's environment: the student's Jupyter did not
                 # stop.
                 if isinstance(failure, LimitExceededError) or (
@@ -333,6 +331,12 @@ def _is_environment_error(failure: BaseException | None) -> bool:
             return True
         failure = failure and (failure.__cause__ or failure.__context__)
     return False
+
+
+def _failed_line(failure: BaseException) -> int:
+    """Return the line of the running cell at which an error was raised, or 0."""
+    frames = traceback.walk_tb(failure.__traceback__)
+    return next((line or 0 for frame, line in frames if frame.f_code.co_filename == "<cell>"), 0)
 
 
 def _describe_failure(failure: BaseException) -> str:

@@ -23,11 +23,12 @@ class Givens:
         self._values: dict[str, Any] = dict.fromkeys(_BUILTINS, _MISSING)
 
     @contextmanager
-    def restored(self, open_names: Collection[str]) -> Iterator[set[str]]:
+    def restored(self, open_names: Collection[str], hidden: Collection[str]) -> Iterator[set[str]]:
         """Run an instructor's cell with their values and Python's builtins, not the student's.
 
         Args:
             open_names: The names that keep the student's values.
+            hidden: The names that the cell sets only for itself.
 
         Yields:
             The names that the student had changed.
@@ -41,6 +42,7 @@ class Givens:
         self._assign({name: self._values[name] for name in theirs})
         before = dict(names)
         yield {name for name, value in theirs.items() if not _is_same(value, self._values[name])}
+        self._assign({name: before.get(name, _MISSING) for name in hidden})
         bound = {name: x for name, x in names.items() if before.get(name, _MISSING) is not x}
         self._values |= bound
         self._assign({name: value for name, value in theirs.items() if name not in bound})

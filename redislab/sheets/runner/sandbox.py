@@ -96,12 +96,12 @@ class CellFailure:
         text: The error message.
         is_environment_error: Whether the grader's environment caused the failure, so the cell may
             work for the student.
-        statement: The index of the statement that failed, or -1 if it isn't known.
+        line: The number of the cell's line that failed, or 0 if it isn't known.
     """
 
     text: str
     is_environment_error: bool = False
-    statement: int = -1
+    line: int = 0
 
 
 class Function(RemoteFunction):
@@ -301,8 +301,8 @@ class Sandbox:
                 cell = cells[message["cell"]]
                 self.problems.pop(cell, None)
                 if text := str(message["problem"])[:400]:
-                    statement = int(message.get("statement", -1))
-                    self.problems[cell] = CellFailure(text, bool(message.get("ours")), statement)
+                    line = int(message.get("line", 0))
+                    self.problems[cell] = CellFailure(text, bool(message.get("ours")), line)
             elif "clashes" in message:
                 names = (str(name)[:80] for name in message["clashes"])
                 self.clashes[cells[message["cell"]]] = tuple(names)
@@ -360,7 +360,7 @@ def running(
     starters: Mapping[str, str],
     limits: Limits,
     *,
-    givens: Mapping[int, Collection[str]] | None = None,
+    givens: Mapping[int, tuple[Collection[str], Collection[str]]] | None = None,
     chance: int = 0,
 ) -> Iterator[Sandbox]:
     """Run a notebook, and keep its process alive until the end of the block.
@@ -370,7 +370,7 @@ def running(
         starters: The starter code of each question's answer cell.
         limits: The resource limits.
         givens: For the index of each of an instructor's own cells, the names that answers may have
-            changed. It sees all others as the instructor left them (`givens.py`).
+            changed, and those that end with the cell (`givens.py`).
         chance: The seed of Python's own randomness, so that grading twice gives the same grade.
 
     Raises:
@@ -383,7 +383,7 @@ def running(
         "language": current_language(),
         "names": list(starters),
         "starters": dict(starters),
-        "givens": [[cell, sorted(names)] for cell, names in (givens or {}).items()],
+        "givens": [[cell, list(map(sorted, names))] for cell, names in (givens or {}).items()],
         "chance": chance,
         "solutions": str(notebooks.folder()),
         "memory_bytes": limits.memory_bytes,

@@ -16,7 +16,7 @@ from redislab.sheets.submissions.uploaders import Attempt
 NOT_GRADED = tr_noop(
     "This answer could not be graded automatically. Your instructor has to review it."
 )
-"""The feedback for an answer whose points the instructor has to set."""
+BY_HAND = tr_noop("Your instructor will grade this answer.")
 
 
 @dataclass(frozen=True)

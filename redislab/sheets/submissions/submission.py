@@ -61,7 +61,7 @@ class Submission:
         answer_cells: For each code cell, the question named in its metadata, or "".
         sections: The number of the question whose heading it follows, and the text, of each cell.
         language: The language that the notebook names.
-        fingerprints: The checksums of the cells that a translated sheet was handed out with.
+        fingerprints: The checksums of the cells that a translated or own sheet was made with.
         encoding_note: Which encoding was taken, or "" if it is certain.
         layout: All cells, in order.
         stamp: The version of an instructor's own sheet that it names (`stamps.py`), or "".

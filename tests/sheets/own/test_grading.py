@@ -35,11 +35,11 @@ from tests.sheets.students import COURSE_KEY
 pytestmark = pytest.mark.end_to_end
 
 QUESTIONS = [
-    text("## Scale\n\nWrite `scale(n)`, which multiplies by {{ factor:, }}."),
+    text("## Scale\n\nWrite `scale(n)`, which multiplies by {{factor:,}}."),
     cell("factor = sheet.random('scale').randint(1000, 9999)"),
     answer("scale", "def scale(n):\n    return n * factor  # SECRET\n\n\nlimit = 1"),
-    check("visible", "assert scale(0) == 0"),
-    check("unseen", hidden("assert abs(scale(7331) - 7331 * factor) < 1, 'SECRET'"), 2),
+    check("visible", "for _ in range(2):\n    assert scale(0) == 0"),
+    check("unseen", hidden("n = 7331\nassert abs(scale(n) - n * factor) < 1, 'SECRET'"), 2),
     # It uses the first question's names again.
     text("## Halve\n\nSet `half` to half of {{ factor }}."),
     cell("factor = 2 * sheet.random('half').randint(10, 49)\nlimit = 0"),
@@ -98,6 +98,10 @@ def repeats_hidden_input(notebook):
     edit(notebook, **{"half-way": "raise type(f'E{seen}Error', (Exception,), {})(seen)"})
 
 
+def reads_a_hidden_name(notebook):
+    edit(notebook, **{"half-way": "half = factor / 2 if n else 0"})
+
+
 def uses_a_given_name(notebook):
     edit(notebook, scale=f"factor = [{FACTOR}]\ndef scale(n):\n    return n * factor[0]")
 
@@ -142,6 +146,7 @@ STUDENTS = {
     edits_the_tests: ([0, 0, 0], ""),
     changes_what_tests_read: ([1, 0, 0], ""),
     repeats_hidden_input: ([0, 0, 0], "2"),
+    reads_a_hidden_name: ([0, 0, 0], "2"),
     uses_a_given_name: ([0, 0, 0], "1"),
     misnames_the_answer: ([0, 0, 0], "1"),
     answers_below_the_tests: ([0, 0, 0], "13"),
@@ -174,7 +179,8 @@ def test_hand_in_earns_its_points_and_learns_no_secret(student, handout):
     [
         ([answer("x", "x = 1"), check("t", "x\nassert x == 2")], "4 .* at `assert x == 2`"),
         ([answer("x", "x = 1 / 0"), check("t", "assert x")], "3 .*ZeroDivisionError"),
-        ([answer("x", "x = 1"), check("t", "x", 2)], "4 .* 1 of 2 points"),
+        ([answer("x", "x = 1"), check("t", "x", 2)], "4 .* value 1, .* out of 2"),
+        ([answer("x", "x = 9"), check("t", "x", 2)], "4 .* value 9, .* out of 2"),
         ([answer("x", "x = 1"), check("t", "assert True")], "4 .* blank answer full points"),
         ([text("{{ kyes }}"), words("a", "x")], "3 .* can't show {{ kyes }}: NameError"),
         ([cell("import random\nn = random.random()"), words("a", "x")], "3 .* `n` another"),
@@ -231,8 +237,10 @@ def test_sheet_goes_from_notebook_to_gradebook(run):
     assert gradebook() == ["lee-101", "0", ""]
     assert "? of 2 points" in Path("feedback/sheet-lee-101-102.html").read_text("utf-8")
 
+    write([x | {"source": x["source"].replace("random('half')", "random('b')")} for x in cells])
+    assert "question 3 (half-way, cells 8 to 11) is new, or" in run(f"{grade} --accept-changes", 2)
     write([*cells[:-1], words("question1", "SECRET", 3)])
-    assert "question 4 (question1, cells 12 to 13) is new or has changed" in run(grade, 2)
+    assert "question 4 (question1, cells 12 to 13) has changed" in run(grade, 2)
     assert "nothing was written" in run("make quiz.ipynb --students class.csv --out sheets", 2)
     rows = "student,sheet,question,points,reason\n102,Lee 101,question1,2.5,Good\n101,3,,1,Oral\n"
     Path("overrides.csv").write_text(rows, "utf-8")

@@ -2,6 +2,7 @@
 
 import json
 import re
+from pathlib import Path
 
 import nbformat
 import pytest
@@ -120,6 +121,7 @@ def test_no_form_of_a_handout_has_a_secret(language):
         assert all(
             x in form for x in ("3. Two", "4. why", "!-- code --", "seen", "    # YOUR CODE")
         )
+    assert ("<em>2 points</em>" in page) == (language == "en")
     assert "<span>A &lt;b&gt;quiz" in page
     assert ("一致性" in page or "取模" in page) == (language == "zh")
     solved = notebooks.dumps(notebooks.for_instructor(own, sheet))
@@ -155,9 +157,17 @@ def test_no_form_of_a_handout_has_a_secret(language):
         ([answer("a", "total = 1"), check("t", hidden("assert total"))], 4, "uses `total`"),
         ([answer("a", "import math"), check("t", "assert math.pi")], 4, "uses `math`"),
         (top()[1:], 3, "must come once"),
+        ([text("## Why?"), text("Because."), *QUESTION], 3, '"Why.", but no answer cell'),
+        ([*QUESTION, text("## Why?"), text("Because.")], 6, '"Why.", but no answer cell'),
+        ([*QUESTION[:2], check("t", "with open('x'):\n    double == 4")], 5, "never fails"),
+        ([*QUESTION[:2], check("t", "assert (double == 4, 'no')")], 5, "never fails"),
+        ([*QUESTION[:2], check("t", hidden("n = 1")), cell("print(n)")], 6, "hidden tests set"),
+        ([cell("n = 1"), text("{{n * 2}}"), *QUESTION], 4, "only a variable"),
+        ([cell("from helpers import n"), *QUESTION], 3, "helpers.py"),
     ],
 )
 def test_mistake_is_refused_with_its_cell(cells, number, message):
+    Path("helpers.py").touch()
     with pytest.raises(ValueError, match=f"quiz.ipynb: cell {number} .*{message}"):
         read_own_sheet(write([*top("5.3"), *cells]))
 
@@ -185,7 +195,7 @@ def test_saving_or_running_the_notebook_changes_no_question(encoding):
     saved = [x | {"source": x["source"].replace("\n", " \r\n"), "outputs": []} for x in cells]
     path = write([], "renamed (1).ipynb")
     path.write_text(json.dumps({"cells": [*saved, cell("")]}, ensure_ascii=False), encoding)
-    assert stamps.changes(stamp, read_own_sheet(path), "key") == []
+    assert stamps.changes(stamp, read_own_sheet(path), "key") == ([], True)
 
 
 @pytest.mark.parametrize(
@@ -193,7 +203,7 @@ def test_saving_or_running_the_notebook_changes_no_question(encoding):
     [
         ("5.2", QUESTION, "question 1 (5.2@2) is new"),
         ("", QUESTION, "questions were removed"),
-        ("5.1", [text("## Twice"), *QUESTION[1:]], "question 2 (double, cells 3 to 5) is new"),
+        ("5.1", [text("## Twice"), *QUESTION[1:]], "question 2 (double, cells 3 to 5) has"),
         ("5.1", [cell("given = 1"), *QUESTION], "question 2 (double, cells 3 to 6) is new"),
         ("5.1", [*QUESTION[:2], check("test", "assert double == 4", 2)], "question 2"),
         ("5.1", [*QUESTION[:2], check("test", hidden("assert double == 4"))], "question 2"),
@@ -203,7 +213,8 @@ def test_saving_or_running_the_notebook_changes_no_question(encoding):
 def test_changed_question_is_named(include, cells, change):
     stamp = stamps.stamped(read_own_sheet(write([*top("5.1"), *QUESTION])), "key").stamp
     changed = read_own_sheet(write([*top(include), *cells]))
-    (found,) = stamps.changes(stamp, changed, "key")
+    (found,), has_same_numbers = stamps.changes(stamp, changed, "key")
+    assert has_same_numbers == ("is new" not in change)
     assert found.startswith(change)
     assert stamps.is_genuine(stamp, changed, "key")
     assert not stamps.is_genuine(f"0{stamp}", changed, "key")
