@@ -36,6 +36,7 @@ BLOCK_GROUPS = {
     "application": ("application",),
     "fixtures": ("fixtures",),
     "browser": ("page", "returning"),
+    "own-questions": ("own-questions",),
     "build": ("build",),
 }
 # The page's names for rows. Any other row keeps its stored name, without `GROUP_PREFIX`.

@@ -126,7 +126,7 @@ class Sheet:
 
     def __init__(
         self,
-        name: str | CatalogEntry,
+        name: str,
         *,
         student: str = SAMPLE,
         seed: str = SAMPLE,
@@ -137,10 +137,7 @@ class Sheet:
         from redislab import redis_adapter  # here, because importing redis-py takes a while
 
         redis_adapter.require("an exercise sheet")  # its answers depend on how clients retry
-        if isinstance(name, CatalogEntry):
-            self.entry = name
-        else:
-            self.entry = find_sheet(name) if include is None else select(name, include)
+        self.entry = find_sheet(name) if include is None else select(name, include)
         self.student = student
         self.seed = seed
         self.edition = self.entry.edition if edition is None else edition
@@ -316,3 +313,20 @@ class Sheet:
         verdict = self._judge_in_cell(name, answer)
         print(verdict.words)  # noqa: T201 - the feedback that nbgrader keeps
         return round(verdict.share * self.question(name).points, 2)
+
+
+def sheet_for(
+    entry: CatalogEntry,
+    *,
+    student: str,
+    seed: str,
+    edition: int | None = None,
+    language: str | None = None,
+) -> Sheet:
+    """Return a student's sheet for an entry, which may have an instructor's own questions too."""
+    include = map(str, entry.references) if isinstance(entry, Selection) else None
+    sheet = Sheet(
+        entry.name, student=student, seed=seed, edition=edition, language=language, include=include
+    )
+    sheet.entry = entry
+    return sheet

@@ -17,7 +17,7 @@ from redislab.sheets.own.proof import values_of
 from redislab.sheets.own.reading import read_own_sheet
 from redislab.sheets.own_sheet import OwnSheet, Values
 from redislab.sheets.seeds import seed_of
-from redislab.sheets.sheet import Sheet
+from redislab.sheets.sheet import Sheet, sheet_for
 
 
 def own_sheet_of(options: argparse.Namespace) -> OwnSheet | None:
@@ -62,7 +62,7 @@ class StudentSheets:
             if student not in self._values:
                 self._values[student] = values_of(entry, student, seed)
             entry = entry.filled(self._values[student])
-        return Sheet(
+        return sheet_for(
             entry, student=student, seed=seed, edition=options.edition, language=options.language
         )
 

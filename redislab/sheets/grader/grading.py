@@ -30,6 +30,7 @@ from typing import Any
 
 from redislab.i18n import ENGLISH, join_list, join_sentences, tr, use_language
 from redislab.sheets.bridge.messages import GraderError, as_sentence, describe_error
+from redislab.sheets.catalog import find_sheet
 from redislab.sheets.grader.own_marks import mark_own
 from redislab.sheets.handout import notebooks
 from redislab.sheets.own.written import without_tests
@@ -45,7 +46,7 @@ from redislab.sheets.runner.answers import (
     render_answer,
 )
 from redislab.sheets.runner.sandbox import Function, Limits, Sandbox, UnsupportedValue, running
-from redislab.sheets.sheet import Sheet
+from redislab.sheets.sheet import Sheet, sheet_for
 from redislab.sheets.submissions.matching import ID_IN_PATH_MIN, match_submissions
 from redislab.sheets.submissions.records import NOT_GRADED, Grade, Mark, SubmissionBatch, Task
 from redislab.sheets.submissions.submission import Submission
@@ -167,7 +168,11 @@ def _for_both_readers(task: Task, grade_as: Callable[[Sheet, Sheet], Grade]) -> 
     """
     work = task.work
     sheet_in = partial(
-        Sheet, task.own or work.sheet, student=task.student.id, seed=task.seed, edition=work.edition
+        sheet_for,
+        find_sheet(work.sheet, task.own),
+        student=task.student.id,
+        seed=task.seed,
+        edition=work.edition,
     )
     own = sheet_in(language=work.language)
     with use_language(own.language):

@@ -14,7 +14,7 @@ from redislab.i18n import ENGLISH, languages
 from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.handout.notebooks import Notebook
 from redislab.sheets.own_sheet import OwnSheet
-from redislab.sheets.sheet import Sheet
+from redislab.sheets.sheet import Sheet, sheet_for
 
 _INSTALL_STEPS = re.compile(r"\n\*\*.* pip install .*?(?=\n\*\*)", re.DOTALL)
 
@@ -67,7 +67,7 @@ def _is_unedited_page(text: str, sheet: Sheet, name: str, solutions: bool) -> bo
 
 
 def _variant(sheet: Sheet, student: str, language: str) -> Sheet:
-    return Sheet(
+    return sheet_for(
         sheet.entry, student=student, seed=sheet.seed, edition=sheet.edition, language=language
     )
 

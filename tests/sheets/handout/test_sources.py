@@ -78,7 +78,7 @@ def edit_source(tmp_path, monkeypatch):
 )
 def test_a_solution_that_the_sheet_does_not_know_is_refused(edit_source, extra):
     number = edit_source(lambda cells: cells.append(extra))
-    with pytest.raises(ValueError, match=rf"sentinel.ipynb: cell {number} .* Remove the cell"):
+    with pytest.raises(ValueError, match=rf"sentinel.ipynb: cell {number} .* of your own"):
         notebooks.source(SHEETS["3"])
 
 

@@ -16,6 +16,7 @@ from redislab.sheets.own.proof import prove, values_of
 from redislab.sheets.own.reading import read_own_sheet
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.runner.sandbox import Limits
+from redislab.sheets.sheet import sheet_for
 from redislab.sheets.submissions import submission
 from redislab.sheets.submissions.records import Task
 from tests.sheets.own.own_notebooks import (
@@ -62,7 +63,7 @@ def _folder(tmp_path, monkeypatch):
 def handout(tmp_path_factory):
     own = read_own_sheet(write([*top(), *QUESTIONS], tmp_path_factory.mktemp("own") / "quiz.ipynb"))
     filled = own.filled(values_of(own, "4711", SEED))
-    notebook = notebooks.for_student(filled, Sheet(filled, student="4711", seed=SEED))
+    notebook = notebooks.for_student(filled, sheet_for(filled, student="4711", seed=SEED))
     assert f"multiplies by {FACTOR:,}." in notebooks.dumps(notebook)
     return own, notebooks.dumps(notebook)
 

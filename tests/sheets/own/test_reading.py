@@ -12,6 +12,7 @@ from redislab.sheets.catalog import SHEETS
 from redislab.sheets.handout import notebooks, printing, stamps
 from redislab.sheets.own.reading import CELLS_MAX, read_own_sheet
 from redislab.sheets.selection import Reference, select
+from redislab.sheets.sheet import sheet_for
 from tests.sheets.own.own_notebooks import (
     answer,
     cell,
@@ -111,7 +112,7 @@ def test_no_form_of_a_handout_has_a_secret(language):
     ]
     own = read_own_sheet(write(cells))
     assert own.points() == {"remapped": 2, "races": 5, "one": 2, "why": 2}
-    sheet = Sheet(own, student="4711", seed="abc", language=language)
+    sheet = sheet_for(own, student="4711", seed="abc", language=language)
     notebook = notebooks.with_owner(notebooks.for_student(own, sheet), "Ada")
     nbformat.validate(notebook)
     assert len({each["id"] for each in notebook["cells"]}) == len(notebook["cells"])
