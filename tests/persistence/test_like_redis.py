@@ -151,7 +151,6 @@ def shutdown_during_bgsave(s: Server) -> Iterator[object]:
     s.call("CONFIG", "SET", "rdb-key-save-delay", KEY_SAVE_DELAY_US)
     yield s.call("BGSAVE")
     wait_until(lambda: any("temp-" in name for name in tree(s.folder)))
-    s.call("CONFIG", "SET", "rdb-key-save-delay", "0")
     yield s.stop(), tree(s.folder)
 
 
