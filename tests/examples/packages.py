@@ -15,7 +15,7 @@ from tests.conventions.source_files import ROOT
 from tests.installs import PIP, Installation, npm_packages
 
 # These have test files of their own.
-OTHER_EXAMPLES = {"cache", "clients", "spring-boot"}
+OTHER_EXAMPLES = {"cache", "clients", "own-questions", "spring-boot"}
 EXAMPLES = {
     path.parent.name: path.parent
     for path in sorted(ROOT.glob("examples/*/README.md"))

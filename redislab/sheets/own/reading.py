@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import math
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -13,13 +12,12 @@ from urllib.parse import unquote
 
 from redislab.sheets.handout.source_check import has_solution_label
 from redislab.sheets.own import markers
+from redislab.sheets.own.grouping import questions_of, title_of
 from redislab.sheets.own.variables import check_variables, usage_of
 from redislab.sheets.own_sheet import (
     PLACEHOLDER,
-    POINTS,
     CellError,
     OwnCell,
-    OwnQuestion,
     OwnSheet,
     Role,
 )
@@ -38,9 +36,7 @@ _ROLES = {
     (True, True): Role.WORDS,
     (False, True): Role.TEST,
 }
-_CODE_OR_HEADING = re.compile(r"(?s:```.*?```)|^(#{1,4}) +(.+?)[ #]*$", re.MULTILINE)
 _IN_BRACES = re.compile(r"\{\{( *(\w+)[^{}\n]*)\}\}")
-_OWN_NUMBER = re.compile(r"^(?:(?:Question|Exercise|Problem|Task|Q) *\d+[.:)]?|\d+[.:)])(?: +|$)")
 
 
 def read_own_sheet(path: Path, encoding: str | None = None) -> OwnSheet:
@@ -60,24 +56,13 @@ def read_own_sheet(path: Path, encoding: str | None = None) -> OwnSheet:
     variables = {name for x in cells if x.kind == "code" for name in usage_of(x.text).bound}
     cells = [_with_placeholders(path, x, variables) if x.kind == "markdown" else x for x in cells]
     selection, intro, body = _split_at_sheet(path, cells)
-    own: list[OwnQuestion] = []
-    grouped: list[OwnCell] = []
-    for group in _groups(path, body):
-        if any(each.is_students for each in group):
-            question, group = _question(path, group, selection, len(own))  # noqa: PLW2901
-            own.append(question)
-        elif headings := _headings(group):
-            raise _unanswered_heading(path, group[headings[0][1]], headings[0][2])
-        grouped += group
+    own, grouped = questions_of(path, body, selection)
     if not own and not selection.references:
         raise ValueError(
             f"{path} has no questions: it includes none of ours, and no cell has the nbgrader type"
             ' "Autograded answer" or "Manually graded answer"'
         )
-    titles = (
-        x[2] for cell in intro for x in _CODE_OR_HEADING.finditer(cell.visible) if x[1] == "#"
-    )
-    fields = vars(selection) | {"title": _plain(next(titles, selection.title))}
+    fields = vars(selection) | {"title": title_of(intro) or selection.title}
     sheet = OwnSheet(**fields, path=path, intro=intro, cells=tuple(grouped), own=tuple(own))
     check_variables(sheet)
     return sheet
@@ -205,92 +190,3 @@ def _selection(statement: ast.stmt) -> Selection:
                     include = ast.literal_eval(each.value)
                     return select(name, include if isinstance(include, list) else str(include))
     raise ValueError(f'it must look like {_SHEET_LINE}, or have include="" for none of ours')
-
-
-def _groups(path: Path, cells: Sequence[OwnCell]) -> Iterator[list[OwnCell]]:
-    """Yield the cells of each question, and then those after the last one.
-
-    A question ends with its answer in words, or with the last test before the next answer.
-    """
-    group: list[OwnCell] = []
-    for at, cell in enumerate(cells):
-        group.append(cell)
-        following = next((x.role for x in cells[at + 1 :] if x.role is not Role.GIVEN), None)
-        problem = ""
-        if cell.role is Role.TEST and not any(each.role is Role.ANSWER for each in group):
-            problem = 'has tests, but no "Autograded answer" cell is above it'
-        elif cell.role is Role.ANSWER and following not in {Role.ANSWER, Role.TEST}:
-            problem = 'is an answer, but no "Autograder tests" cell follows it'
-        if problem:
-            raise CellError(path, cell.number, cell.text, problem)
-        if cell.role is Role.WORDS or (cell.role is Role.TEST and following is not Role.TEST):
-            yield group
-            group = []
-    yield group
-
-
-def _question(
-    path: Path, cells: Sequence[OwnCell], selection: Selection, index: int
-) -> tuple[OwnQuestion, list[OwnCell]]:
-    """Return a question, and its cells with a heading like those of ours."""
-    answer = next(each for each in cells if each.is_students)
-    if answer.id.casefold() in selection.editions[0]:
-        problem = f'has the ID "{answer.id}", as an included question does: change it'
-        raise CellError(path, answer.number, answer.text, problem)
-    total = math.fsum(each.points for each in cells)
-    if total < 1 or not math.isclose(total, round(total)):
-        problem = f"ends a question of {total:g} points: make that a whole number, at least 1"
-        raise CellError(path, cells[-1].number, cells[-1].text, problem)
-    points, number = round(total), len(selection.references) + index + 1
-    title, headed = _with_heading(path, cells, answer, number)
-    question = OwnQuestion(answer.id, title, points, answer.role is Role.WORDS)
-    return question, [replace(each, question=answer.id) for each in headed]
-
-
-def _with_heading(
-    path: Path, cells: Sequence[OwnCell], answer: OwnCell, number: int
-) -> tuple[str, list[OwnCell]]:
-    """Number the highest heading above an answer, or add one. Return its title, and the cells."""
-    headings = _headings(cells[: cells.index(answer)])
-    if not headings:
-        text = f"## {number}. {answer.id}\n\n{POINTS}"
-        heading = OwnCell(answer.number, f"heading {answer.id}", "markdown", Role.GIVEN, text, text)
-        return answer.id, [heading, *cells]
-    level, at, found = min(reversed(headings), key=lambda each: each[0])
-    for other_level, other_at, other in headings:
-        if other_level == level and other is not found:
-            raise _unanswered_heading(path, cells[other_at], other)
-    title = _OWN_NUMBER.sub("", found[2]) or answer.id
-    before, after = found.string[: found.start()], found.string[found.end() :].lstrip("\n")
-    text = f"{before}## {number}. {title}\n\n{POINTS}\n\n{after}".rstrip()
-    return _plain(title), [
-        *cells[:at],
-        replace(cells[at], text=text, visible=text),
-        *cells[at + 1 :],
-    ]
-
-
-def _headings(cells: Sequence[OwnCell]) -> list[tuple[int, int, re.Match[str]]]:
-    """Return each heading with its level and the index of its cell."""
-    return [
-        (len(found[1]), at, found)
-        for at, cell in enumerate(cells)
-        if cell.kind == "markdown"
-        for found in _CODE_OR_HEADING.finditer(cell.visible)
-        if found[1]
-    ]
-
-
-def _unanswered_heading(path: Path, cell: OwnCell, heading: re.Match[str]) -> CellError:
-    """Return the error for a section whose model answer may only lack its metadata."""
-    problem = (
-        f'has the heading "{heading[2]}", but no answer cell, so students would get all of that'
-        " section. Give its answer an nbgrader type. If it isn't a question, use bold text in place"
-        " of the heading"
-    )
-    return CellError(path, cell.number, cell.text, problem)
-
-
-def _plain(heading: str) -> str:
-    """Return a heading for places without Markdown, and without a student's values."""
-    return PLACEHOLDER.sub("...", heading).replace("`", "")
