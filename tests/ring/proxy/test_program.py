@@ -283,6 +283,9 @@ def test_sigint_exits_with_code_1_like_nutcracker(tmp_path: Path) -> None:
     for name, program in (("real", (nutcracker_path(),)), ("ours", OUR_COMMAND)):
         (tmp_path / name).mkdir()
         with run_proxy(tmp_path / name, program) as proxy:
+            if name == "ours":  # it listens before it handles signals, and serves only afterward
+                written_pid(tmp_path / name / "pid")
+                assert proxy.call(b"PING") == b"+PONG\r\n"
             proxy.process.send_signal(signal.SIGINT)
             assert proxy.process.wait(WAIT_S) == 1
 
