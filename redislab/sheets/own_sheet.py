@@ -105,6 +105,11 @@ class OwnSheet(Selection):
     own: tuple[OwnQuestion, ...] = ()
     stamp: str = ""
 
+    @property
+    def has_tests(self) -> bool:
+        """Whether any of the instructor's questions is graded by its tests."""
+        return not all(each.is_in_words for each in self.own)
+
     def points(self, edition: int | None = None) -> dict[str, int]:
         """Return the points of the included questions, and then of the instructor's."""
         return super().points(edition) | {each.name: each.points for each in self.own}

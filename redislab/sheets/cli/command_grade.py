@@ -72,8 +72,9 @@ def grade_class(options: argparse.Namespace) -> int:
     inputs = [*key_files(options.key), overrides_file, *filter(None, [options.students])]
     inputs += [own.path] if own else []
     _check_outputs(files.tables, [options.folder, *inputs])
-    own_files = [*inputs, *files.paths, *find_moodle_zips(options.folder)]
-    if not options.folder.is_dir() and find_moodle_zips(options.folder):
+    moodle_zips = find_moodle_zips(options.folder)
+    own_files = [*inputs, *files.paths, *moodle_zips]
+    if not options.folder.is_dir() and moodle_zips:
         raise ValueError(f"{options.folder} has the files for the students: name the hand-ins")
     if options.moodle_zip:
         taken = [options.folder, *inputs, *files.paths]
@@ -162,7 +163,7 @@ def _require_packages(tasks: Iterable[Task]) -> None:
     missing = [name for name in _STUDENTS_PACKAGES if find_spec(name) is None]
     for task in tasks if missing else ():
         questions = find_sheet(task.work.sheet, task.own).questions(task.work.edition)
-        is_tested = task.own is not None and not all(each.is_in_words for each in task.own.own)
+        is_tested = task.own is not None and task.own.has_tests
         if is_tested or any(isinstance(each.form, Program) for each in questions):
             raise ValueError(
                 f"nothing was graded, because answers on sheet {task.work.sheet} may use Lua, which"

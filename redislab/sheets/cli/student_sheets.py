@@ -81,5 +81,5 @@ class StudentSheets:
             for student, values in zip(left, pool.map(find, left), strict=True):
                 self._values[student] = values
                 progress.step()
-        if not all(each.is_in_words for each in entry.own):
+        if entry.has_tests:
             print_line(f"Your solutions pass your tests for {plural(len(students), 'student')}.")

@@ -27,7 +27,7 @@ def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[tuple[Mark
     """
     written = written_cells(sheet, task.work)
     results: list[Result] = []
-    if not all(each.is_in_words for each in sheet.own):
+    if sheet.has_tests:
         results = run_cells(sheet, written, student=task.student.id, seed=task.seed, limits=limits)
     for question in sheet.own:
         cells = sheet.cells_of(question.name)

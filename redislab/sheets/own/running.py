@@ -125,11 +125,7 @@ def solutions(sheet: OwnSheet, *, blank: bool = False) -> list[Written]:
 
 def lines_of(code: str) -> list[str]:
     """Return a cell's lines as they run: without comments, and one for each simple statement."""
-    return [line for each in _statements(code) for line in each.split("\n")]
-
-
-def _statements(code: str) -> list[str]:
-    return [ast.unparse(each.node) for each in parse(code).statements]
+    return [line for each in parse(code).statements for line in ast.unparse(each.node).split("\n")]
 
 
 def _code(step: OwnCell | Written | Probe, result: str) -> str:
@@ -138,7 +134,8 @@ def _code(step: OwnCell | Written | Probe, result: str) -> str:
         return step.text
     if isinstance(step, Probe):
         return f"{result} = {step.expression}"
-    nodes, lines = [each.node for each in parse(step.text).statements], _statements(step.text)
+    nodes = [each.node for each in parse(step.text).statements]
+    lines = list(map(ast.unparse, nodes))
     if step.role is Role.TEST and nodes and isinstance(nodes[-1], ast.Expr):
         return "\n".join([*lines[:-1], f"{result} = ({lines[-1]})"])
     return "\n".join([*lines, f"{result} = None"])
