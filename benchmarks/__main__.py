@@ -1,7 +1,5 @@
 """Run the benchmarks and print each result next to its target."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import platform

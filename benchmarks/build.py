@@ -7,8 +7,6 @@ Chromium opens the address once, as a reader would, and clicks the lab's button 
 The new build replaces the old one. Whatever else was in `_build` is put back afterwards.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

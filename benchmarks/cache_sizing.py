@@ -6,8 +6,6 @@
 Each exits with 1 if it misses its goal: a minute and 1 GB, or a hit rate within one point.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

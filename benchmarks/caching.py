@@ -1,7 +1,5 @@
 """The speed of a simulated application in front of each topology."""
 
-from __future__ import annotations
-
 import gc
 import time
 from collections.abc import Callable, Iterator

@@ -5,8 +5,6 @@ replicas. The real `redis-cli` creates them and moves the slots. Both clusters r
 are measured in alternation.
 """
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Callable, Iterator

@@ -8,8 +8,6 @@ kill to the first acknowledged write of a key that the dead master served. The t
 master's last PING is random, so there are at least ten rounds.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

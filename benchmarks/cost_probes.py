@@ -1,7 +1,5 @@
 """The commands that `benchmarks.costs` times, and how it times them on any server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache

@@ -6,8 +6,6 @@
 Measuring takes about three minutes.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import platform

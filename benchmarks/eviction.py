@@ -6,8 +6,6 @@ The LRU clock counts seconds, so the pace matters: the real servers get the requ
 don't model, so our limit is adjusted until both hold the same number of keys.
 """
 
-from __future__ import annotations
-
 import contextlib
 import subprocess
 import time

@@ -4,8 +4,6 @@
 generated block lies between the lines `<!-- figures: NAME -->` and `<!-- end -->`.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

@@ -1,7 +1,5 @@
 """Benchmark what the fixture `redis_url` adds to a test, by running pytest on a small project."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -6,8 +6,6 @@ Every grade is known in advance, and the gradebook is checked against it. Only t
     python -m benchmarks.grading --students 20 --sheet 4 --keep DIR
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import io

@@ -9,8 +9,6 @@ The group `reruns` times what a reader waits for after an edit, when Python has 
 lesson's middle cell, adds a comment to it, and runs it again. `--quick` takes only three lessons.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from statistics import median

@@ -3,8 +3,6 @@
 Both happen in the server, because a page's own throttling and timings miss its workers' requests.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Iterator

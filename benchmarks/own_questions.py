@@ -3,8 +3,6 @@
 python -m benchmarks own-questions
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import shutil

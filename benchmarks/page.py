@@ -6,8 +6,6 @@ visit uses the cache of the first. The worker's CPU time is that of its thread, 
 The rows for a limited connection use `metered_server.py`, which adds no latency.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -4,8 +4,6 @@ Stalls are measured from outside. A client in a separate process sends PINGs bac
 each one, which shows how long the server's event loop was blocked by other work.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

@@ -5,8 +5,6 @@ client that waits for each reply. The added latency of a proxy is its 99th perce
 a direct connection.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import subprocess

@@ -11,8 +11,6 @@ the loaders when both use it and when neither does. Our loader reads the file in
 does.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

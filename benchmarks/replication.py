@@ -4,8 +4,6 @@ Our master and the real one both replicate to a real `redis-server`. The replica
 master for CPU time, so using the same program for both keeps the comparison fair.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

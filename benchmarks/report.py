@@ -1,7 +1,5 @@
 """Write results as JSON, together with the command, hardware and versions that produced them."""
 
-from __future__ import annotations
-
 import json
 import os
 import platform
@@ -65,6 +63,6 @@ def _output(*argv: str) -> str:
     """Return what a program prints, or nothing if it is missing or fails."""
     try:
         done = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, check=True)
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return ""
     return done.stdout or done.stderr

@@ -4,8 +4,6 @@ A typical row is the ratio of the medians of two measurements. They are interlea
 that changes in machine load affect both equally.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import resource

@@ -6,8 +6,6 @@ round is random (it depends on when the master last answered a PING, and on occa
 so this needs more rounds than the other benchmarks.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

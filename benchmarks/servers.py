@@ -1,7 +1,5 @@
 """Start the servers under benchmark, each in its own process."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import subprocess

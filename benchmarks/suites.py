@@ -4,8 +4,6 @@ This runs the same files in the same way as `tests/tcl`, but counts the suites' 
 of stopping at the first mismatch. It needs `tclsh` and Redis's sources, which `.ci/run` fetches.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import shutil

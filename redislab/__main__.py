@@ -1,7 +1,5 @@
 """`python -m redislab`: the command line of `redislab.cli`."""
 
-from __future__ import annotations
-
 import sys
 
 from redislab.cli import main

@@ -4,8 +4,6 @@ Each subcommand is in its own module, which is imported on demand. Those that em
 program accept that program's options.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Iterator

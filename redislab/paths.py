@@ -5,8 +5,6 @@ the folder where it was given, so one that is used later, or by a process in ano
 absolute at once. Links stay as they are, because Redis decides by its program's name what to be.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import suppress

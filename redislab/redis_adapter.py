@@ -12,8 +12,6 @@ release calls `require`.
 the newest supported redis-py.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import re

@@ -4,8 +4,6 @@ A guess can be wrong, and chardet's confidence doesn't tell when. So a command p
 and has an `--encoding` option. Configuration files are never guessed: see `wire/plaintext.py`.
 """
 
-from __future__ import annotations
-
 import argparse
 import codecs
 import re
@@ -112,7 +110,7 @@ def encoding_name(name: str) -> str:
     """Check the value of an `--encoding` option, as the `type` of an argparse argument."""
     try:
         "a".encode(name).decode(name, "replace")
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         problem = f"unknown encoding {name!r}; examples are gbk, big5, cp932, cp1252 and mac-roman"
         raise argparse.ArgumentTypeError(problem) from None
     return name

@@ -3,8 +3,6 @@
 Timeouts scale with the machine's speed (`waiting.py`). `README.md` explains the tiers of tests.
 """
 
-from __future__ import annotations
-
 import gc
 import signal
 from collections.abc import Iterator

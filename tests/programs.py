@@ -8,8 +8,6 @@ version, a test with the mark `node` or `redis` would fail although nothing is w
 - Redis 7.0 comes from conda-forge. Without `micromamba`, its tests are skipped with that reason.
 """
 
-from __future__ import annotations
-
 import os
 from functools import cache
 from pathlib import Path

@@ -3,8 +3,6 @@
 Tests reach both by host and port over plain sockets, so no client library hides the bytes.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import subprocess

@@ -6,8 +6,6 @@ They are in `replies/`, beside the test's file. `pytest --store-replies FILE` re
 Redis, and never from our server.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -9,8 +9,6 @@ is replaced by a script that fails, whether the program is installed or not, and
 that runs in real time. Its tests also start with the same seed in `random`.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import re

@@ -5,8 +5,6 @@ for), wall-clock seconds, and the test's name. Module and session fixtures are c
 that set them up and tear them down. It also prints the most expensive files and tests.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections import Counter

@@ -6,8 +6,6 @@ measures it, and its child processes inherit it. Pytest's timeouts are scaled by
 (`conftest.py`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -1,7 +1,5 @@
 """Take client libraries through faults of real Redis, and print what each one does."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -5,8 +5,6 @@ A program increments each key on its standard input, without waiting for earlier
 key is new, so one with a count of 2 was applied twice.
 """
 
-from __future__ import annotations
-
 import math
 import subprocess
 import time

@@ -1,7 +1,5 @@
 """Reduce one program's calls to what the page shows. All times are seconds on one clock."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter

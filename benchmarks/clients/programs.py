@@ -1,7 +1,5 @@
 """Build the programs of `examples/clients` under `_build`, and name their libraries' versions."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

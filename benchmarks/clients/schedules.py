@@ -6,8 +6,6 @@ timeouts, so that a stall stays a stall. Clients are judged from the end of the 
 without one, from when there is a new master.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 

@@ -3,8 +3,6 @@
 The schedules follow each other without a restart, so each finds what the earlier ones left behind.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Take real local caches through faults of the redis-server on the PATH, 7.4 or newer."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import sys

@@ -1,7 +1,5 @@
 """The local caches of redis-py and Redisson, behind one interface."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 from collections.abc import Callable, Iterator

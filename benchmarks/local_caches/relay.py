@@ -1,7 +1,5 @@
 """A TCP relay that stands for the one address of a managed service, or for a virtual IP."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing, suppress

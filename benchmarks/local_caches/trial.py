@@ -5,8 +5,6 @@ directly. Staleness runs from the write's reply to the start of the last read of
 a read that waits or fails isn't stale.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

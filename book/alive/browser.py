@@ -3,8 +3,6 @@
 Only this module and `lua.py` of the worker's Python side need a browser.
 """
 
-from __future__ import annotations
-
 import builtins
 import gzip
 import importlib

@@ -1,7 +1,5 @@
 """Code completion for the website's cell editor, from the variables of earlier cells."""
 
-from __future__ import annotations
-
 import builtins
 import inspect
 import re
@@ -28,7 +26,7 @@ def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str
             names = {name: inspect.getattr_static(target, name, None) for name in dir(target)}
         else:
             names = _keyword_arguments(namespace, before[:start]) | namespace | vars(builtins)
-    except (AttributeError, KeyError, TypeError, ValueError):
+    except AttributeError, KeyError, TypeError, ValueError:
         return start, []
     include_private = prefix.startswith("_")
     candidates = [
@@ -62,7 +60,7 @@ def _keyword_arguments(namespace: dict[str, Any], before: str) -> dict[str, Any]
         return {}
     try:
         parameters = inspect.signature(_resolve(namespace, call[1])).parameters.values()
-    except (AttributeError, KeyError, TypeError, ValueError):
+    except AttributeError, KeyError, TypeError, ValueError:
         return {}
     kinds = (inspect.Parameter.KEYWORD_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
     return {

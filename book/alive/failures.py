@@ -1,7 +1,5 @@
 """Format a cell's exception for the reader, and detect errors caused by browser limitations."""
 
-from __future__ import annotations
-
 import re
 import traceback
 from collections.abc import Iterator

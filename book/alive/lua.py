@@ -5,8 +5,6 @@ half, and describes the messages between them. It is downloaded together with th
 the first script needs them. The download blocks, so no virtual time passes during it.
 """
 
-from __future__ import annotations
-
 import importlib
 import io
 import json

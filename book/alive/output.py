@@ -4,8 +4,6 @@ The limit is enforced here, in the worker, because a page that receives an endle
 messages never gets to handle its Stop button.
 """
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable
 from typing import Any

@@ -5,8 +5,6 @@ gets a new seed that starts with `PRACTICE_PREFIX`. Solutions are shown only for
 student cannot get a graded sheet's solutions by changing the name on it to "practice".
 """
 
-from __future__ import annotations
-
 import secrets
 from typing import Any
 

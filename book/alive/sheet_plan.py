@@ -9,8 +9,6 @@ output is current as long as its cell has the version that produced it, and so i
 Dependencies follow names. State inside a module, such as the seed of `random`, is not followed.
 """
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import re
@@ -190,7 +188,7 @@ def _parse(source: str) -> _Code:
     try:
         tree = ast.parse(to_python(source))
         names = name_usage(tree)
-    except (SyntaxError, ValueError, RecursionError):
+    except SyntaxError, ValueError, RecursionError:
         # It may run all the same: as a `%%redis` session, or repaired, like `hits = 13 次`.
         words = set(re.findall(r"\w+", source.replace("%%redis", "_redis")))
         bound = set(re.findall(r"(?m)^(\w+)\s*[=＝]", source))  # noqa: RUF001 - as it is typed

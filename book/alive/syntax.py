@@ -1,7 +1,5 @@
 """Static analysis of cell code: translate `%redis`, and find the cells that a cell depends on."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 import codeop
@@ -42,7 +40,7 @@ def _at_statement_start(lines: list[str]) -> bool:
     text = "\n".join(line for line in lines if not line.strip().startswith(("%", "!")))
     try:
         return codeop.compile_command(f"{text}\n\n", "<cell>", "exec") is not None
-    except (SyntaxError, ValueError, OverflowError):
+    except SyntaxError, ValueError, OverflowError:
         return True
 
 
@@ -88,5 +86,5 @@ def _name_usage(source: str) -> NameUsage:
     """Return the names that a cell reads and binds, or none if it has a syntax error."""
     try:
         return name_usage(ast.parse(to_python(source)))
-    except (SyntaxError, RecursionError):
+    except SyntaxError, RecursionError:
         return NameUsage()

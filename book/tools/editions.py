@@ -66,7 +66,7 @@ class Edition:
     language: str = ENGLISH
 
     @classmethod
-    def in_folder(cls, folder: Path) -> "Edition":
+    def in_folder(cls, folder: Path) -> Edition:
         """Return the edition that has this `folder`."""
         is_translation = folder.parts[-3:-1] == _PROJECTS
         return cls(folder.parents[2], folder.name) if is_translation else cls(folder)

@@ -5,8 +5,6 @@ can be read in two ways is refused: the wrong reading would send a password to t
 General URL parsers guess in such cases, which is why none is used here.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import ssl

@@ -5,8 +5,6 @@ and `labs.py` list. An ordinary lab connects to the address that a node announce
 first translate that address to a verified endpoint (`directory.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, ClassVar, TypeVar, cast

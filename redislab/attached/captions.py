@@ -4,8 +4,6 @@ The book's own labs know which faults they have injected. Here the evidence come
 through the read-only commands that a lab needs anyway.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

@@ -6,8 +6,6 @@ client or pool. A connection to a node verifies the server's identity before it 
 first command.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

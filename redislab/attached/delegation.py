@@ -1,7 +1,5 @@
 """Descriptors by which a lab from `redislab.attach` forwards attributes to the lab it wraps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from inspect import getdoc
 from typing import Any, Generic, TypeVar, cast

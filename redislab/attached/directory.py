@@ -5,8 +5,6 @@ such an address leads nowhere, or to an unrelated server. So announced addresses
 this directory, and connections go to the endpoint at which a node has proved its identity.
 """
 
-from __future__ import annotations
-
 import socket
 from dataclasses import dataclass
 
@@ -151,6 +149,6 @@ def ip_addresses(host: str, port: int) -> list[str]:
     """Resolve a host, IPv4 first. Return [] for an unknown host; connecting reports the error."""
     try:
         rows = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return []
     return sorted(dict.fromkeys(str(row[4][0]) for row in rows), key=lambda each: ":" in each)

@@ -5,8 +5,6 @@ gave wins over an announced one; a server at an announced address joins only if 
 ID; and a server that answers at several addresses is one node.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from abc import ABC, abstractmethod
@@ -225,7 +223,7 @@ class Finder(ABC):
                 return node, await self._ask(node, *words)
             except redis.ResponseError as failure:
                 refusal = failure
-            except (redis.RedisError, OSError):
+            except redis.RedisError, OSError:
                 continue
         raise refusal or NoAnswerError(_no_answer_message(nodes))
 

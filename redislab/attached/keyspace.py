@@ -4,8 +4,6 @@ Our code gets there through `Internals(lab).confine(client)`. Keys are renamed i
 not where they are made up, because cache code derives keys of its own, such as `lock:product:1`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from secrets import token_hex

@@ -1,7 +1,5 @@
 """For `redislab.attach`: identify the server at an endpoint, or explain why that failed."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from contextlib import suppress
@@ -133,7 +131,7 @@ class Prober:
         client: Any = self.client(target, access)
         try:
             return await client.execute_command(*words)
-        except (redis.RedisError, OSError):
+        except redis.RedisError, OSError:
             raise
         # redis-py may raise any exception when a connection breaks.
         except Exception as failure:

@@ -4,8 +4,6 @@ Most of them define what is allowed without `drills=True`, the option that permi
 could disturb the servers' users. `PAUSE_SECONDS_MAX` and `CONNECTION_OPTIONS` apply even with it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 The guard catches mistakes. Code that sets out to get around it can.
 """
 
-from __future__ import annotations
-
 # `server` is Valkey's name for `redis`. SORT's patterns name keys that GETKEYS doesn't report.
 _GUARD_SOURCE = b"""
 local redis = (function(real)

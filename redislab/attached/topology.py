@@ -1,7 +1,5 @@
 """The roles of the servers that a lab is attached to, and the events between two snapshots."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Estimate the workload of attached servers from INFO, for choosing a deployment mode."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ server, or one query to each of a few servers, so it is cheap even with a hundre
 the `Watcher.changed` counter instead of querying every node to detect a change.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine, Sequence
 from contextlib import suppress
@@ -138,7 +136,7 @@ class Watcher:
                 raise AddressError(f"{missing}: a cluster has only database 0") from None
         except redis.ResponseError as failure:
             raise AddressError(f"{missing}: {failure}") from None
-        except (redis.RedisError, OSError):
+        except redis.RedisError, OSError:
             return  # it is down, which is still worth monitoring
 
     def _apply_topology(self, now: Topology) -> None:

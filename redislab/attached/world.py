@@ -4,8 +4,6 @@ This world is not part of the lab's public interface. The servers' log files can
 events that a Sentinel publishes over Pub/Sub are recorded as its log lines.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import Any, NoReturn

@@ -1,7 +1,5 @@
 """The arrival times of requests in an open-loop benchmark."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 

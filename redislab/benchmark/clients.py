@@ -4,8 +4,6 @@ A broken connection ends the run, as in redis-benchmark. With `stop_on_error=Fal
 error and is reopened, which lets a lesson keep a load running through a failover.
 """
 
-from __future__ import annotations
-
 import heapq
 import socket
 from abc import ABC, abstractmethod

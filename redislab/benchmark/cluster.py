@@ -4,8 +4,6 @@ Follows `fetchClusterConfiguration` in `src/redis-benchmark.c` of Redis 7.0: all
 master have the tag of its first slot.
 """
 
-from __future__ import annotations
-
 from binascii import crc_hqx
 from functools import cache
 from itertools import product

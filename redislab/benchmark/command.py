@@ -4,8 +4,6 @@ Follows `main` in `src/redis-benchmark.c` of Redis 7.0. The progress line goes t
 a terminal; stdout has only the reports.
 """
 
-from __future__ import annotations
-
 import selectors
 import sys
 from collections.abc import Callable, Iterator, Sequence

@@ -5,8 +5,6 @@ order: AUTH, CLIENT TRACKING on, SELECT, HELLO 3. Error messages match redis-ben
 from hiredis.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

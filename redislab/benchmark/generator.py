@@ -13,8 +13,6 @@ the recv that completes the batch, in whole microseconds; all replies of a batch
 Follows `src/redis-benchmark.c` of Redis 7.0 (`readHandler`, `writeHandler`, `clientDone`).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from time import perf_counter_ns

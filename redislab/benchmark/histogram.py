@@ -10,8 +10,6 @@ redis-benchmark uses a lowest discernible value of 10 µs, which gives 8 µs buc
 converts a finer histogram to that layout exactly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property

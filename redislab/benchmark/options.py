@@ -4,8 +4,6 @@ Options end at the first non-option; the rest is a command to run. An unsupporte
 by name. Follows `parseOptions` in `src/redis-benchmark.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Mapping

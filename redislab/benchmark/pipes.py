@@ -4,8 +4,6 @@ On Unix that works natively. On Windows `select` accepts only sockets, so a thre
 and forwards the data through a socket pair.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import threading

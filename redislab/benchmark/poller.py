@@ -6,8 +6,6 @@ has microsecond timeouts, and uses epoll only to list the ready sockets. Where p
 for example), timeouts are rounded up to whole milliseconds.
 """
 
-from __future__ import annotations
-
 import select
 import sys
 

@@ -9,8 +9,6 @@ A worker exits at the end of the run, on `stop`, at the end of the `with` block,
 `Benchmark` is garbage collected, and when this process dies, because its stdin then closes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -6,8 +6,6 @@ complete batch are cached, and an identical batch needs only a comparison. Integ
 through a real parser: hiredis if installed, otherwise that of `redislab.wire`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any

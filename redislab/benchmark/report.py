@@ -4,8 +4,6 @@ The numbers use the same buckets as redis-benchmark, at least 8 µs wide, so tha
 same values. Follows `showLatencyReport` in `src/redis-benchmark.c`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from redislab.benchmark.histogram import Histogram, Step

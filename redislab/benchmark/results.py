@@ -1,7 +1,5 @@
 """Benchmark results as frozen data: per-window statistics and the final result."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

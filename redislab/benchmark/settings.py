@@ -1,7 +1,5 @@
 """The settings of a benchmark run, which are sent to the generator process as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, asdict, dataclass, field, fields, replace
 from typing import Any, Literal

@@ -5,8 +5,6 @@ uses only the running loop's clock, connections and timers. It is about five tim
 `generator.py`, but CPU time does not advance the simulated clock, so results there are unaffected.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Sequence

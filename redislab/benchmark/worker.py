@@ -7,8 +7,6 @@ on stdin stops the run, so a worker never outlives its parent.
 Run as `python -m redislab.benchmark.worker`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

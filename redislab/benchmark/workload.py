@@ -10,8 +10,6 @@ Follows `src/redis-benchmark.c` of Redis 7.0 (`main`, `genBenchmarkRandomData`,
 `randomizeClientKey`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from random import Random

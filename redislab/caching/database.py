@@ -4,8 +4,6 @@ A read sees the row as it is when a worker starts on it, and a write takes effec
 finishes. Like a real database, it finishes a query even if the caller has given up.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect
 from collections import deque

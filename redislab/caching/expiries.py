@@ -1,7 +1,5 @@
 """Find out when a lab's keys expire, and let that much time pass cheaply."""
 
-from __future__ import annotations
-
 import math
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Run requests on the lab's event loop: call the reader's code, time it out, judge its result."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import reprlib

@@ -3,8 +3,6 @@
 None of them sets a TTL, so that a race shows its full effect.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from typing import Any

@@ -1,7 +1,5 @@
 """Short plans of requests and faults: draw one at random, simplify it, and run it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -4,8 +4,6 @@ A read is stale if it returns an old value although it began after a later updat
 age is the time from the end of that update to the start of the read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TypeAlias

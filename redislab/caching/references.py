@@ -4,8 +4,6 @@ The search is best effort. Code that it misses still runs on the lab's clock, un
 clock function that it stored earlier. A failure there is reported at the line that called it.
 """
 
-from __future__ import annotations
-
 import sys
 import weakref
 from collections import defaultdict, deque

@@ -1,7 +1,5 @@
 """The summary of a span of time: hits, database load, latency, failures and stale reads."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The records of a run: requests, their steps, database queries and stale reads."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, Literal
 

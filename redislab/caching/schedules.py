@@ -4,8 +4,6 @@ A schedule is a few requests for one row. They are built from the steps that `ge
 seen to take when they ran alone, so no race among them depends on a lucky seed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations, product

@@ -1,7 +1,5 @@
 """Seed the module `random` for a while, and give the host program its own state back."""
 
-from __future__ import annotations
-
 import random
 import threading
 from collections.abc import Iterator

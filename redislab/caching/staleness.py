@@ -4,8 +4,6 @@ An update counts from the moment when it has both ended and reached the database
 update that failed after its write, because the cache then disagrees with the database all the same.
 """
 
-from __future__ import annotations
-
 from bisect import bisect, bisect_left
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Run a reader and two writers of one row by hand, one cache command or query at a time."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -107,7 +105,7 @@ class Stepper:
 
         try:
             return self.app.lab.run(peek(), _PEEK_SECONDS_MAX)
-        except (RedisError, TimeoutError, UnicodeDecodeError):
+        except RedisError, TimeoutError, UnicodeDecodeError:
             return Cached(None, is_readable=False)
 
     def step(self, *actors: str) -> None:

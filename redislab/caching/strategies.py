@@ -6,8 +6,6 @@ returns a `Strategy`, and give it a row in `STRATEGIES`. State such as a table o
 that function, so that each application gets its own.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Awaitable, Callable

@@ -6,8 +6,6 @@ lets it fit any width without shrinking its text. Text takes the page's color, a
 middle tones that suit both themes.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A context variable says which request is running, so the application's code pass
 and a task that it starts belongs to the same request.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Awaitable, Callable

@@ -10,8 +10,6 @@ checks itself, in one of two ways, and only inside `Watchdog.watching`:
 Neither interrupts a call that blocks, or compiled code that never checks for signals.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 import threading

@@ -3,8 +3,6 @@
 Both are identifiers, which programs compare, so they stay English until they are displayed.
 """
 
-from __future__ import annotations
-
 import re
 
 from redislab.i18n import tr, tr_noop, trc

@@ -1,7 +1,5 @@
 """Open-loop traffic: requests arrive at random times, whether or not the system keeps up."""
 
-from __future__ import annotations
-
 import sys
 from bisect import bisect
 from dataclasses import dataclass

@@ -23,8 +23,6 @@ moment of selection. The criteria are in Sentinel's documentation. They are rest
 the check does not trust the code under test.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace

@@ -4,8 +4,6 @@ A value read from a master may be missing, because acknowledged writes can be lo
 never differ from what was written.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable

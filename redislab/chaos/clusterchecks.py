@@ -16,8 +16,6 @@ a replica of another shard. A second winner is a note, not a failure, only if th
 that vote.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from itertools import combinations

@@ -17,8 +17,6 @@
 The rules are restated here so that the checks do not trust the code under test.
 """
 
-from __future__ import annotations
-
 import re
 
 from redislab.chaos.checks import Failure

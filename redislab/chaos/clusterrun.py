@@ -5,8 +5,6 @@ nodes must agree on who serves which slot, every slot must have a master, no two
 an epoch, and clients must be able to write again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -153,7 +151,7 @@ class ClusterRun(Run):
                     self._reshard(action)
                 else:
                     action.apply(self.lab)
-        except (redis.RedisError, LookupError, ValueError):
+        except redis.RedisError, LookupError, ValueError:
             self.refused += 1  # by a node that is down, cut off or not a replica
         self._check()
 

@@ -1,7 +1,5 @@
 """The `redislab chaos` command: run fault schedules, serially or in parallel, and report."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

@@ -6,8 +6,6 @@ difference is reported but is not a failure, whereas a violated invariant is a f
 world.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from redislab.chaos.run import Report, plural

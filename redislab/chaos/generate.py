@@ -3,8 +3,6 @@
 Generation does not depend on what happens in a run, so a schedule is the same in every world.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from itertools import combinations

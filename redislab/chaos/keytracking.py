@@ -18,8 +18,6 @@ The clients of a schedule delete nothing, and their keys do not expire. `losses.
 records to explain a lost write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple

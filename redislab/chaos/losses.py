@@ -18,8 +18,6 @@ If any server dropped the key without a valid cause, the loss is reported as une
 one of these happened later. The causes and their wording are those of `labs/core/lost_writes.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 

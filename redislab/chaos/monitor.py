@@ -12,8 +12,6 @@ messages and does not alter the history. It feeds `keytracking.py`, and checks r
 `clustermonitor.py` adds the invariants of a cluster.
 """
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from typing import Any, cast

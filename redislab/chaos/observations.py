@@ -4,8 +4,6 @@ In `sim` their state is read directly, which sends no messages and shows what no
 the real worlds it comes from their replies.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from redislab.labs.sentinel.lab import SentinelLab

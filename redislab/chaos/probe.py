@@ -5,8 +5,6 @@ never cut. So it also reaches masters that are partitioned from the other client
 cases in which two masters' data diverges, or a Cluster master in a minority must refuse writes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from itertools import count

@@ -6,8 +6,6 @@ reported with its cause; a loss without a known cause is a failure (`losses.py`)
 each lab are in `sentinelrun.py`, `clusterrun.py` and `stackrun.py`.
 """
 
-from __future__ import annotations
-
 import time
 from abc import ABC, abstractmethod
 from collections import deque

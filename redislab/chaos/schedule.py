@@ -7,8 +7,6 @@
 ```
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import asdict, dataclass, field, replace
 from typing import Self

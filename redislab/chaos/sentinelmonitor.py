@@ -8,8 +8,6 @@ log lines of all nodes in exact chronological order, which only a simulation pro
 - A server is promoted only after a leader has selected it.
 """
 
-from __future__ import annotations
-
 from typing import cast
 
 from redislab.chaos.checks import Failure, SentinelChecks

@@ -4,8 +4,6 @@ After the faults, every Sentinel must name the same master, every other server m
 clients must be able to write again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any, cast
 

@@ -5,8 +5,6 @@ halves, then quarters, and so on down to single actions. The result is short, bu
 minimal. A fault whose repair was removed lasts until the end of the schedule, which is intended.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -10,8 +10,6 @@ shows it (`losses.py`). In the other worlds, a lost write is explained if one of
 proxy sent it to was replaced.
 """
 
-from __future__ import annotations
-
 from typing import Any, cast
 
 import redis

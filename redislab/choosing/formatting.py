@@ -4,8 +4,6 @@ The views' `static/choosing-plans.js` has the same formatting for a page without
 compares the two. This module therefore rounds half up, as JavaScript does.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Mapping

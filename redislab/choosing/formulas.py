@@ -7,8 +7,6 @@ The views' `static/choosing-plans.js` evaluates the same trees in a browser, and
 two. Nothing is ever executed as Python.
 """
 
-from __future__ import annotations
-
 import ast
 import math
 from collections.abc import Callable, Mapping

@@ -5,8 +5,6 @@ is no scoring: a mode either stays within every limit or exceeds one. The cheape
 unless the rules make it a last resort.
 """
 
-from __future__ import annotations
-
 import math
 import textwrap
 from collections.abc import Mapping

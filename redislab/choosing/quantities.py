@@ -5,8 +5,6 @@ Chinese units, the multipliers 万 and 亿, and full-width characters are accept
 The views' `static/choosing-input.js` does the same in a browser, and a test compares the two.
 """
 
-from __future__ import annotations
-
 import math
 import re
 

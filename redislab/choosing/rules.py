@@ -6,8 +6,6 @@ explanation) and "lesson". Constants are named as in the file ("lag_s"); a deriv
 is prefixed with the mode ("sentinel.down_s").
 """
 
-from __future__ import annotations
-
 import copy
 import tomllib
 from collections.abc import Iterator, Mapping

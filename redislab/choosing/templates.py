@@ -3,8 +3,6 @@
 Each applies only to the modes that have all of the figures that it names.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping

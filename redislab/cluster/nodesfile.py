@@ -6,8 +6,6 @@ Follows `clusterGenNodeDescription`, `clusterLoadConfig` and `clusterSaveConfig`
 of Redis 7.0.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import lru_cache

@@ -5,8 +5,6 @@ modulo 16,384. Follows `keyHashSlot`, `clusterAddSlot` and `clusterDelSlot` in `
 Redis 7.0.
 """
 
-from __future__ import annotations
-
 from binascii import crc_hqx
 from collections.abc import Iterator
 from functools import lru_cache

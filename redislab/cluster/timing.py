@@ -5,8 +5,6 @@ clusters in `redislab.experiments.gossip.model`. The values are those of `cluste
 `clusterSendPing` and `clusterNodeCleanupFailureReports` in `src/cluster.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 CRON_HZ = 10
 """The number of cluster cron runs per second."""
 CRON_RUNS_PER_RANDOM_PING = 10

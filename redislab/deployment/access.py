@@ -1,7 +1,5 @@
 """Who can reach a deployment, and how: the address, TLS, and the application's ACL user."""
 
-from __future__ import annotations
-
 import re
 import ssl
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """`redislab up`: run a deployment and its control port, by itself or around another command."""
 
-from __future__ import annotations
-
 import argparse
 import errno
 import os

@@ -1,7 +1,5 @@
 """`redislab up --incident`: play an incident on real ports, in a terminal."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

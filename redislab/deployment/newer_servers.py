@@ -1,7 +1,5 @@
 """Recommend a real server for the commands, options and settings that Redis 7.0 lacks."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from redislab.server.later_commands import IN_VALKEY, is_from_module

@@ -3,8 +3,6 @@
 It imports no server, so that `pytest --help` stays quick.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Handle the signals that would end a command line before it has stopped its servers."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager

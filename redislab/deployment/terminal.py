@@ -1,7 +1,5 @@
 """The terminal of the incident commands: wrapped text, progress, and input that never blocks."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

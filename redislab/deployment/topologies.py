@@ -1,7 +1,5 @@
 """The kinds of lab that a deployment can have, by name."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -17,8 +17,6 @@ about to change it. That works in a notebook's process and in a browser, which c
 `rdbsave.py`, `rdbload.py` and `dump.py` convert data to and from the format of `wire/rdb`.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 
 COMMAND_MODULES = (

@@ -1,7 +1,5 @@
 """Parse integer and float arguments as Redis does (`getLongLongFromObject`, `src/util.c`)."""
 
-from __future__ import annotations
-
 import re
 from math import inf, isinf, isnan
 

@@ -3,8 +3,6 @@
 All operations of a command are parsed before any runs, so if one is invalid, none is applied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ searched as big integers and with `bytes` methods, never one byte at a time. BIT
 `bitfields.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import reduce
 from operator import and_, or_, xor

@@ -6,8 +6,6 @@ The non-blocking command is what gets propagated to replicas and the append-only
 `src/t_list.c` and `src/blocked.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from fractions import Fraction
 from math import ceil

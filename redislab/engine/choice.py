@@ -4,8 +4,6 @@ All three take a count. A positive one asks for that many distinct elements, a n
 many draws, so that elements may repeat (`t_set.c`, `t_hash.c`, `t_zset.c` of Redis 7.0).
 """
 
-from __future__ import annotations
-
 from random import Random
 
 from redislab.engine.arguments import parse_int

@@ -4,8 +4,6 @@ A payload is always validated as deeply as Redis 7.0 does with `sanitize-dump-pa
 the configuration, so corrupt data never ends up in a key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The error replies of commands, with the messages of Redis 7.0 (`src/server.c`)."""
 
-from __future__ import annotations
-
 
 class CommandError(Exception):
     """An error reply. The message begins with its code: `ERR syntax error`, `WRONGTYPE ...`."""

@@ -5,8 +5,6 @@ the copy: once it is taken, the first change to a key's expiry saves the old val
 every change, so the dictionary switches to a tracking subclass only while a snapshot exists.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -7,8 +7,6 @@ stays with a database as long as many of the sampled keys have expired. This rec
 keys that are never accessed, without scanning all of them at once.
 """
 
-from __future__ import annotations
-
 from redislab.engine.arguments import parse_int
 from redislab.engine.errors import CommandError, trailing_error_text
 from redislab.engine.keyspace import Engine, Keyspace

@@ -5,8 +5,6 @@ Collections keep their weight up to date, so `key_bytes` takes constant time, ex
 time after a collection was loaded, copied or converted to another encoding. Follows `src/object.c`.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import Any
 

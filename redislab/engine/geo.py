@@ -5,8 +5,6 @@ one option parser (`_Search` here). As a result, GEORADIUS also accepts options 
 documentation does not list.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

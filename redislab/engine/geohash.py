@@ -7,8 +7,6 @@ of Redis 7.0, with the same formulas in the same order, because the last digit o
 on it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import asin, cos, inf, isfinite, nan, pi, sin, sqrt
 

@@ -6,8 +6,6 @@ first occurrence and never retried. This avoids exponential backtracking on patt
 stars.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

@@ -5,8 +5,6 @@ its owner, delivery time and delivery count. Each such `Pending` is in two maps 
 group's and its consumer's.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from sortedcontainers import SortedDict

@@ -3,8 +3,6 @@
 HSCAN is in `scan.py`.
 """
 
-from __future__ import annotations
-
 from itertools import chain
 
 from redislab.engine import longdouble

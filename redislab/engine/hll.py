@@ -18,8 +18,6 @@ The estimator is from Otmar Ertl, "New cardinality estimation algorithms for Hyp
 arXiv:1702.01284. The commands are in `hyperloglog.py`.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
 from functools import partial

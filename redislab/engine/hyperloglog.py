@@ -4,8 +4,6 @@ A HyperLogLog is an ordinary string, so GET, DUMP and the rest work on it; `hll.
 Follows the commands of `src/hyperloglog.c` in Redis 7.0.
 """
 
-from __future__ import annotations
-
 from redislab.engine import hll
 from redislab.engine.errors import CommandError, error_arg, wrong_type
 from redislab.engine.strings import String, writable_string

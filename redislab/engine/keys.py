@@ -4,8 +4,6 @@ Follows `src/db.c` and, for OBJECT, `src/object.c` of Redis 7.0. SCAN is in `sca
 `expiry.py`, and MEMORY USAGE in `memory.py`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from redislab.engine import fake

@@ -11,8 +11,6 @@ unsaved changes. Both also queue a key that may have changed in `Keyspace.unsett
 node's clock and its random number generator. Nothing here has a clock or randomness of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from random import Random
 from typing import Any, Protocol, TypeVar

@@ -6,8 +6,6 @@ integers make the next row (Hyyro, "Bit-parallel LCS-length computation revisite
 Backtracking through the rows gives the same matches as Redis.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ checks are in Redis's order. The blocking commands are in `blocking_lists.py` an
 `move`, `parse_end` and `parse_pop_options` with this module.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 
 from redislab.engine.arguments import parse_int, parse_ranged

@@ -6,8 +6,6 @@ difference: 10.1 + 0.2 gives 10.3 in Redis but 10.299999999999999 in Python. A v
 Follows `string2ld` and `ld2string` (`src/util.c`) of Redis 7.0 on x86-64.
 """
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 from math import inf

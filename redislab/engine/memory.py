@@ -4,8 +4,6 @@ The figures are those that Redis 7.0 would show for the same data (`footprint.py
 memory use appears only in the process figures of INFO.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from redislab.engine import fake

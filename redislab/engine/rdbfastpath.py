@@ -7,8 +7,6 @@ function raises `NeedData` on anything unexpected, including corruption, and the
 again by the general parser.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from math import isnan
 from typing import Any

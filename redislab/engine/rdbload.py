@@ -3,8 +3,6 @@
 Loaded keys fire no keyspace events and wake no blocked clients.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

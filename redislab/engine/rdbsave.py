@@ -3,8 +3,6 @@
 The file has the data of the moment at which the save began, however long it takes to write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from redislab.engine.keyspace import Engine

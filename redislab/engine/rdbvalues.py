@@ -7,8 +7,6 @@ always checks the number of elements, but checks their sizes only if the value w
 compact encoding such as a listpack.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 from typing import Any

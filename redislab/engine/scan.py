@@ -9,8 +9,6 @@ same for any client after any change.
 `scan_index.py` keeps the elements in that order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -10,8 +10,6 @@ since the last refresh, any new keys are among the last n. Deleted keys are drop
 encountered.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 from random import Random
 from typing import Any

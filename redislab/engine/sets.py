@@ -3,8 +3,6 @@
 SSCAN is in `scan.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import islice
 

@@ -4,8 +4,6 @@ The figures are for a 64-bit machine with jemalloc. Collections add and subtract
 come and go (`values.py`), so the common lengths are looked up in tables.
 """
 
-from __future__ import annotations
-
 DICT_ENTRY_BYTES = 24
 LISTPACK_HEADER_BYTES = 7
 LIST_NODE_BYTES = 8192  # list-max-listpack-size -2

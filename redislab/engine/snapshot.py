@@ -7,8 +7,6 @@ may change it in place, or when it is handed to the writer, because writing may 
 engine pauses briefly at the start, and afterward at most for the shallow copy of one value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ keys, and GET returns the values of other keys in place of the elements. BY with
 no `*` leaves the order as it is.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from math import isinf, isnan
@@ -192,7 +190,7 @@ def _parse_score(text: bytes | None) -> float:
     try:
         is_hexadecimal = b"x" in digits.lower()
         number = float.fromhex(digits.decode("ascii")) if is_hexadecimal else float(digits)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise CommandError(_NOT_NUMBERS_ERROR) from None
     is_malformed = b"_" in digits or digits[-1:].isspace()
     if is_malformed or isnan(number) or _is_out_of_range(number, digits.lower()):

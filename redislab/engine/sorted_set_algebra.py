@@ -5,8 +5,6 @@ Plain sets take part with score 1 for each member. Follows `zunionInterDiffGener
 digit of a sum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import islice

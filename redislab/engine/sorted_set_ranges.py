@@ -5,8 +5,6 @@ describes the slice and its `slicer` finds it by bisection; the commands then re
 or remove it. Follows `src/t_zset.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from math import inf, isnan, nextafter

@@ -4,8 +4,6 @@ Ranges are in `sorted_set_ranges.py`, unions and the like in `sorted_set_algebra
 `scan.py`. Follows `src/t_zset.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from itertools import chain
 from math import isnan

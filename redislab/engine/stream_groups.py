@@ -4,8 +4,6 @@ Arguments are parsed in the same order as in Redis, because that determines whic
 client sees. The group state is in `groups.py`.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 
 from redislab.engine import fake, stream_ids

@@ -3,8 +3,6 @@
 An ID is a tuple of two unsigned 64-bit integers, so tuple comparison gives the stream order.
 """
 
-from __future__ import annotations
-
 import re
 
 from redislab.engine.errors import CommandError

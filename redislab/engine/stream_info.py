@@ -4,8 +4,6 @@
 it is the minimum that a radix tree with that many keys would have.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 
 from redislab.engine import fake, stream_ids

@@ -5,8 +5,6 @@ means the entries not yet delivered to any consumer. With any other ID, XREADGRO
 consumer's own pending entries.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from redislab.engine import fake, stream_ids

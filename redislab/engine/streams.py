@@ -5,8 +5,6 @@ The order in which a command checks its arguments determines which error a clien
 checks are in Redis's order.
 """
 
-from __future__ import annotations
-
 from redislab.engine import fake, stream_ids
 from redislab.engine.arguments import parse_int
 from redislab.engine.errors import NO_SUCH_KEY, CommandError, syntax_error, wrong_arity

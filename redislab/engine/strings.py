@@ -7,8 +7,6 @@ GET, SET, INCR and MSET have fast paths, because they dominate benchmarks. LCS i
 own module, `lcs.py`.
 """
 
-from __future__ import annotations
-
 from redislab.engine import longdouble
 from redislab.engine.arguments import parse_int
 from redislab.engine.errors import (

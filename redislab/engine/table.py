@@ -15,8 +15,6 @@ Before a handler runs, the server has checked that the name is known and the num
 valid. Each command's arity, flags and key positions are defined in `redislab.server.command_specs`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TypeVar

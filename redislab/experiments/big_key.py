@@ -6,8 +6,6 @@ server runs other commands during its part of that work, so their clients wait (
 latency.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Every function starts its own lab in "sim", and returns times in seconds from the start of the run.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -174,7 +172,7 @@ def run_retried_delete(get: Function, tries: int, outage: float, seed: int = 1) 
             sent.append(lab.now - start)
             try:
                 await cache.delete(key)
-            except (redis.ConnectionError, redis.TimeoutError):
+            except redis.ConnectionError, redis.TimeoutError:
                 continue
             break
         waited = lab.now - start

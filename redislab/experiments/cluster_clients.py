@@ -3,8 +3,6 @@
 Both libraries keep their default retry settings, and pause for the same time after each write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path

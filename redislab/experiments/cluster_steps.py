@@ -1,7 +1,5 @@
 """Record a simulated cluster step by step as it forms, migrates a slot or replaces a master."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 from functools import partial

@@ -6,8 +6,6 @@ exactly which writes survived. `durability_offsets` reports how far the writes h
 meanwhile: to the server's memory, the page cache, or the disk.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Mapping

@@ -8,8 +8,6 @@ which acknowledged writes survived and which were lost.
 The operator's actions are a list of `OperatorStep`; the outcome is a `ManualFailoverResult`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise

@@ -5,8 +5,6 @@ can return a page to the operating system only when nothing on it is in use, so 
 has a very different effect from deleting all of them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from redislab.i18n import tr, tr_noop

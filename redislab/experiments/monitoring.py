@@ -1,7 +1,5 @@
 """Lesson 8.1's recorded nights, as Prometheus scraped them, and an alert's timing."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence

@@ -6,8 +6,6 @@ some queries finish in time ends it: admitting fewer requests, or a much shorter
 of the database lets only a few finish, so it takes several, and a TTL that outlasts them all.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from dataclasses import dataclass, replace

@@ -10,8 +10,6 @@ The runs last seconds, so they suit a `get` whose TTL is about 3 seconds. Rows c
 database without invalidating the cache, which exposes a `get` that caches values for too long.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass, field, replace

@@ -3,8 +3,6 @@
 Lesson 8.3 uses these on top of `SentinelLab(containers=...)`. They need the world `sim`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass

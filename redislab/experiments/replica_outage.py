@@ -7,8 +7,6 @@ the whole data set is sent again (a full one). The outcome is read from the mast
 so the experiment works the same in every world.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol
 

@@ -4,8 +4,6 @@ Each function runs one simulation with `down-after-milliseconds` at one second, 
 result from the Sentinels' logs or from a client's writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from itertools import combinations

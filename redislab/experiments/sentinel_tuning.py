@@ -11,8 +11,6 @@ the master pauses briefly, as it does while swapping or running a slow command, 
 see it. With "all links", each Sentinel's link to the master is cut, at independent times.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

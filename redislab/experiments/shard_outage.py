@@ -1,7 +1,5 @@
 """Measure what `server_retry_timeout` costs when a shard behind a proxy is down for a while."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from redislab.labs.proxy.ring_lab import RingLab

@@ -15,8 +15,6 @@ $ python -m redislab.experiments.slot_migration notebooks/04-cluster/two-ways-to
 ```
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

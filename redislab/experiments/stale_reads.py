@@ -10,8 +10,6 @@ is stale if its key was written in the last `lag` seconds. The probability is 1 
 which `expected_stale_fraction` computes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The package reads the .po files themselves, so an installation needs neither a c
 Babel, which the book's tools use to write them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ and keep it in a comparison. Where the contexts don't differ, a lesson has a tab
 `{"pause": "pause"}`, a value that repeats its key has the context "label".
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import json

@@ -6,8 +6,6 @@ count, so rewrapping the English keeps its translation. Everything between the p
 so a translation cannot change a page's structure. So is the body of an unknown directive.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Sequence

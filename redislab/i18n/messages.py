@@ -3,8 +3,6 @@
 `redislab/views/static/i18n.js` has the same functions for scripts.
 """
 
-from __future__ import annotations
-
 import re
 import threading
 from collections.abc import Iterable, Iterator, Mapping

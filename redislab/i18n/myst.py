@@ -4,8 +4,6 @@ myst-parser needs Sphinx, so this module sets markdown-it-py up as myst-parser d
 Python in a reader's browser doesn't have these packages, and must not import this module.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

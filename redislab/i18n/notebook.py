@@ -1,7 +1,5 @@
 """Make a notebook in another language from the English one and its catalog."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping
 from typing import Any

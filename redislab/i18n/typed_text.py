@@ -1,7 +1,5 @@
 """Normalize the characters that input methods and word processors put into answers and code."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 

@@ -1,7 +1,5 @@
 """Load an incident by its name or from an author's file, and point to the errors in that file."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Find the parts of an incident that have the wrong type, and their lines in the author's file."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence

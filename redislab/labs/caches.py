@@ -4,8 +4,6 @@ No server redirects clients, so a client must decide by itself which server hold
 one to use when that server is down. `redislab.ring` implements that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any, Unpack

@@ -1,7 +1,5 @@
 """`DirectLab`: the base class of labs whose clients connect to the servers, without proxies."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Mapping
 from typing import Any, ClassVar, Generic, TypeVar

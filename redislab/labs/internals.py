@@ -1,7 +1,5 @@
 """`Internals`: all that other packages may use of a lab beyond its public API."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar, cast
 

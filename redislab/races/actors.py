@@ -1,7 +1,5 @@
 """Run the user's callables: each actor in a thread, and all coroutines on one event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import threading

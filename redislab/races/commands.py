@@ -1,7 +1,5 @@
 """Classify and format the commands that an actor sends."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@ actor gets the replies. Only one actor runs at a time, so whatever arrives belon
 thread, process or connection it comes from. All of this runs on the endpoint's event loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import Future

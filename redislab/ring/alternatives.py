@@ -5,8 +5,6 @@ on all of them. They differ in which keys move when a node joins or leaves. The 
 cost of a lookup and whether an arbitrary node can be removed.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import cast

@@ -6,8 +6,6 @@ every lookup. Long keys are not cached, which limits the cache to a few tens of 
 `KeyListCache` keeps the results for the last few whole lists of keys.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import TypeVar
 

@@ -9,8 +9,6 @@ modulo the number of slots, and a server has one slot per unit of weight. Follow
 `src/hashkit/nc_ketama.c` and `nc_modula.c` of twemproxy 0.5.0.
 """
 
-from __future__ import annotations
-
 import struct
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence

@@ -16,8 +16,6 @@ for one key, or numpy columns, for many keys of the same length (`vectors.py`). 
 `src/hashkit` of twemproxy 0.5.0.
 """
 
-from __future__ import annotations
-
 import struct
 from binascii import crc_hqx
 from collections.abc import Callable, Iterable, Sequence

@@ -13,8 +13,6 @@ functions; here each measure is counted for one sharding and the given keys.
 - **Load**: across many clients with different views, a node gets few distinct keys.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

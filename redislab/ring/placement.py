@@ -7,8 +7,6 @@ cache lookup. Follows `server_pool_idx` and `server_pool_hash` in `src/nc_server
 0.5.0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from random import Random

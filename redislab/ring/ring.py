@@ -7,8 +7,6 @@ agree, except for the server counts (25 is the first) at which ketama's float ar
 to fewer than 160 points per server.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import pairwise

@@ -6,8 +6,6 @@ before they are numbered, so a server's index does not depend on its position in
 `conf_add_server` and `conf_validate_server` in `src/nc_conf.c` of twemproxy 0.5.0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ two can be compared. A key is hashed (`hashes.py`) and the hash is mapped to an 
 (`ring.py`) and the schemes in `alternatives.py` differ only in that mapping.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ comparisons never block. Follows `createSentinelAddr`, `sentinelAddrOrHostnameEq
 `announceSentinelAddr` in `src/sentinel.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 import socket
@@ -31,7 +29,7 @@ def normalize_ip(host: str) -> str:
         if ":" in host:
             return socket.inet_ntop(socket.AF_INET6, socket.inet_pton(socket.AF_INET6, host))
         return socket.inet_ntoa(socket.inet_aton(host)) if _NUMERIC_HOST.fullmatch(host) else ""
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
 
 

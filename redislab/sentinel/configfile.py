@@ -7,8 +7,6 @@ order in the file: global options, `monitor` lines, and per-master options. Foll
 `sentinelCheckConfigFile` in `src/sentinel.c` of Redis 7.0, including their error messages.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Sequence
 from typing import ClassVar, Self

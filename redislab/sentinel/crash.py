@@ -1,7 +1,5 @@
 """The exception for a crash that SENTINEL SIMULATE-FAILURE triggers during a failover."""
 
-from __future__ import annotations
-
 
 class CrashError(Exception):
     """Raised after a simulated crash, to unwind the stack without doing any more work."""

@@ -4,8 +4,6 @@ The decisions, links and timer depend only on `SentinelHost`, which `node.py` im
 their own connections, on the host's event loop.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """The `redislab sentinel` command, which starts and stops like redis-sentinel."""
 
-from __future__ import annotations
-
 from redislab.sentinel.configfile import SentinelConfig
 from redislab.sentinel.node import SentinelNode
 from redislab.server.main import NodeKind

@@ -6,8 +6,6 @@ Sentinel's clock, with 0 for "never", as in `sentinelRedisInstance` and `instanc
 are deterministic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from enum import Enum

@@ -6,8 +6,6 @@ because it allocates as many elements as a peer announces. Converting the typed 
 `wire.replies` would take twice as long, and a simulated Sentinel reads replies all the time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

@@ -4,8 +4,6 @@ Pure functions over the state. Follows `sentinelSelectSlave` and `compareSlavesF
 `src/sentinel.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 from redislab.sentinel.model import Master, Replica
 from redislab.sentinel.timing import Timing
 

@@ -5,8 +5,6 @@ instance. The module constants are the defaults for masters and replicas, two fi
 name of the hello channel. The values are those at the top of `src/sentinel.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 DEFAULT_DOWN_AFTER = 30_000

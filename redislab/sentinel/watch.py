@@ -4,8 +4,6 @@
 `timer.py`, `info.py` and `hello.py`, whose functions take the `Watch` as an argument.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Literal, NoReturn

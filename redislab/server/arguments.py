@@ -1,7 +1,5 @@
 """Argument parsers for server commands: integers, integers within bounds, and timeouts."""
 
-from __future__ import annotations
-
 from redislab.engine.arguments import parse_int
 from redislab.engine.errors import CommandError
 

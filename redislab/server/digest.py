@@ -4,8 +4,6 @@ It matches the digest of Redis exactly, so a node can be compared with a real se
 parts (keys, set members) are combined with XOR; ordered parts are chained.
 """
 
-from __future__ import annotations
-
 from hashlib import sha1
 from typing import Any
 

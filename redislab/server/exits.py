@@ -1,7 +1,5 @@
 """The exception that makes a Redis server node exit."""
 
-from __future__ import annotations
-
 
 class ExitError(Exception):
     """Raised to terminate a node, like a process calling `exit`. The log has the reason.

@@ -7,8 +7,6 @@ same system call per platform as `redis_fsync` in `config.h`.
 # The os functions are used on purpose, because they match the system call names.
 # ruff: noqa: PTH102, PTH105, PTH108, PTH116, PTH120, PTH123, PTH208
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno
@@ -102,7 +100,7 @@ class FileSystem:
         self.check()
         try:
             found = os.stat(path)
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return None
         return found.st_size if stat.S_ISREG(found.st_mode) else None
 

@@ -7,8 +7,6 @@ reference counting, which is unaffected. Any cycle that is alive at a collection
 leaks unless it is broken explicitly, so node code must not leave cycles behind.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ Redis sends the lines as simple strings and lists HELP itself last (`addReplyHel
 `src/networking.c` of Redis 7.0). The explanations are redislab's own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from redislab.engine.errors import CommandError, error_arg

@@ -4,8 +4,6 @@ A Sentinel starts the same way with different classes (`redislab.sentinel.main`)
 `src/server.c` of Redis 7.0. Uses uvloop if it is installed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random
@@ -193,7 +191,7 @@ def _write_line(stream: TextIO, line: str) -> None:
     try:
         stream.write(line + "\n")
         stream.flush()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         # The log's reader is gone. Keep serving, as Redis does.
         return
 

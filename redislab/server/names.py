@@ -1,7 +1,5 @@
 """The Redis version that a node reports, and client name validation."""
 
-from __future__ import annotations
-
 from redislab.engine.errors import CommandError
 
 VERSION = "7.0.15"  # the Redis version whose behavior is reproduced exactly

@@ -5,8 +5,6 @@ timers. The event loop may run the timers first: uvloop always does, and asyncio
 interrupts its wait. Replies that have already arrived would then count as timed out.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

@@ -8,8 +8,6 @@ closed and reopened, and a removed file is replaced by an anonymous copy.
 # The os functions are used on purpose, because they match the system call names.
 # ruff: noqa: PTH100, PTH105, PTH108, PTH123
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

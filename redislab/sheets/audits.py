@@ -6,8 +6,6 @@ instructor both see that sentence, and the points stay as they are. An audit app
 edition of its question.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -5,8 +5,6 @@ that edition can be submitted for grading at any time. A new question or a diffe
 a new edition. The modules of edition N are in the subpackage `editionN`.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from dataclasses import dataclass

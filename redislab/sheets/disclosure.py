@@ -5,8 +5,6 @@ notebook listens to (`runner/access.py`). The methods that a sheet asks students
 too, but return nothing of them while it is graded, so they run `undisclosed`.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

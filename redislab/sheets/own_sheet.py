@@ -1,7 +1,5 @@
 """An instructor's notebook as data: its cells, its questions, and the values in its text."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

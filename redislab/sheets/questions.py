@@ -17,8 +17,6 @@ a multiple-choice option, add its old text to `wordings.py`. A wrong answer that
 keeps them, and gets a note from `audits.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

@@ -5,8 +5,6 @@ secret course key. All numbers are drawn from the seed with SHA-256 rather than 
 output may change between Python versions: a sheet must be the same when it is graded a year later.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import re

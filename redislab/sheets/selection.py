@@ -1,7 +1,5 @@
 """Questions of our sheets that an instructor's own sheet includes, such as "5.1 to 5.4, 7.5"."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """`Sheet`: the object with which a student's exercise sheet notebook checks and grades answers."""
 
-from __future__ import annotations
-
 import gc
 import html
 import logging

@@ -5,8 +5,6 @@ variables and the option letters are the same. The catalogs of the notebooks are
 beside their sources. Feedback is translated with `tr`, like the package's other messages.
 """
 
-from __future__ import annotations
-
 import re
 import zlib
 from typing import Any

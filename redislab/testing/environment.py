@@ -3,8 +3,6 @@
 PYTEST_DONT_REWRITE, as in the package.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import traceback

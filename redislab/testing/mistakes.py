@@ -1,7 +1,5 @@
 """Find the line of a mistake that raises no exception, for the checkers of exercises."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import textwrap
@@ -47,7 +45,7 @@ def missing_await(function: Callable[..., Any]) -> str:
     try:
         lines, first = inspect.getsourcelines(function)
         tree = ast.parse(textwrap.dedent("".join(lines)))
-    except (OSError, TypeError, SyntaxError):
+    except OSError, TypeError, SyntaxError:
         return ""
     for parent in ast.walk(tree):
         if isinstance(parent, ast.Await | ast.Call | ast.Lambda):  # as in `create_task(db.read())`

@@ -4,8 +4,6 @@ pytest explains a failed `assert` only in a file that it has imported, so the fu
 into a temporary file, which sees the notebook's other names as they are at that moment.
 """
 
-from __future__ import annotations
-
 import inspect
 import io
 import linecache

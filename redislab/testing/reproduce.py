@@ -1,7 +1,5 @@
 """Build the command line that runs one failed test again."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import subprocess

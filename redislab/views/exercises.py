@@ -13,8 +13,6 @@ to it:
     check_quorum(3)  # wrong, with the second message
 """
 
-from __future__ import annotations
-
 import functools
 import html
 import inspect

@@ -8,8 +8,6 @@ expected result as a condition, and the page reports whether it held.
 `expect` is for what the text takes for granted. It shows nothing unless the run differs.
 """
 
-from __future__ import annotations
-
 import html
 import os
 import sys

@@ -20,8 +20,6 @@ All texts are plain text. Commands, settings and other names in them are recogni
 and shown as code.
 """
 
-from __future__ import annotations
-
 import html
 import math
 import re

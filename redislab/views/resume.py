@@ -9,8 +9,6 @@ view.watch.kill("redis-2")
 ```
 """
 
-from __future__ import annotations
-
 import json
 import math
 from dataclasses import replace

@@ -16,8 +16,6 @@ outcomes in its HTML. So it answers at once, and needs neither a kernel nor Pyth
 `static/kind-slider.js` draws it.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass

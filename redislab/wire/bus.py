@@ -13,8 +13,6 @@ which are several times faster to create than frozen dataclasses, and the parts 
 pings are cached.
 """
 
-from __future__ import annotations
-
 import re
 from enum import IntEnum
 from functools import lru_cache

@@ -3,8 +3,6 @@
 Follows `src/redis-cli.c`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from redislab.wire import replies

@@ -4,8 +4,6 @@ Redis uses these functions on configuration files, manifests and some command ar
 `int` differs: it takes underscores and non-ASCII digits, and raises on more than 4,300 digits.
 """
 
-from __future__ import annotations
-
 import re
 
 _LEADING_INTEGER = re.compile(rb"\s*([+-]?)0*(\d{1,21})")  # 21 digits already overflow 64 bits

@@ -6,8 +6,6 @@ look-alike spaces and quotation marks. Every parser of such a file first calls `
 then `find_smart_quotes` on the lines that it uses.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final, NamedTuple
 

@@ -7,8 +7,6 @@ tests that compare our server with real Redis need that distinction.
 Grammar: https://redis.io/docs/reference/protocol-spec/ .
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -12,8 +12,6 @@ authoritative. A single short command, as sent by a client without pipelining, n
 split at its line ends, in a third of the time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from itertools import chain
@@ -245,7 +243,7 @@ class RequestParser:
             at_end = reader.gets() == 1
             arguments = commands[0] if len(commands) == 1 else list(chain.from_iterable(commands))
             payload = b"\0".join([*arguments, b""])
-        except (HiredisError, TypeError):  # TypeError: an integer, a null or no value
+        except HiredisError, TypeError:  # TypeError: an integer, a null or no value
             self._reader = Reader(notEnoughData=INCOMPLETE)
             return None
         if (

@@ -11,8 +11,6 @@ a map, a set, a double or a null.
 Requests are parsed in `requests.py`, replies in `replies.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import chain
 from math import isinf, isnan

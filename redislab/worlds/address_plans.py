@@ -6,8 +6,6 @@ one can't reach anyone's Redis. Addresses are part of a run's bytes, so what was
 format 1, and the exercise sheets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

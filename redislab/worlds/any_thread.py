@@ -3,8 +3,6 @@
 Any thread may create or close a lab, and a notebook's kernel chooses the thread that calls a view.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Close the redis-py clients that a lab has created: blocking, asyncio and cluster clients."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import redis

@@ -13,8 +13,6 @@ freezegun and time-machine don't fit here: both change the clock of every thread
 `live` lab or a Jupyter kernel in the same process, and neither replaces `time.sleep`.
 """
 
-from __future__ import annotations
-
 import builtins
 import copyreg
 import datetime as dt

@@ -12,8 +12,6 @@ runs deterministic. `Lab.clock` cannot replace these patches: it has no random s
 applies to a whole thread rather than to one client.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ the simulation (`sim/client.py`); in the real worlds, it follows a route to the 
 (`real/connections.py`).
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import permutations, product

@@ -6,8 +6,6 @@ broadcast keep sending to the old host. If that host does not respond, the kerne
 address again, but only after a delay.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from redislab.worlds.base import NodeHandle

@@ -4,8 +4,6 @@
 child cannot use the lab, and its cleanup must not stop the parent's servers or delete their files.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ The counts only grow, so a fault's share is the difference between two copies. P
 so nothing is counted until someone turns the meter on.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from typing import Literal, NamedTuple
@@ -122,7 +120,7 @@ class Tap:
                 for reply in self._replies.feed(data):
                     if reply.is_error:
                         self.add("error", (reply.text or b"").partition(b" ")[0])
-        except (ProtocolError, ValueError, RecursionError):
+        except ProtocolError, ValueError, RecursionError:
             self._requests = self._replies = None
 
     def end(self, *, by_sender: bool) -> None:

@@ -13,8 +13,6 @@ A Sentinel is the same program started with `--sentinel`, so it is available whe
 in the same version. `redislab/paths.py` says where a relative path starts.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

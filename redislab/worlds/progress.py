@@ -6,8 +6,6 @@ interactive use: on stderr if that is a terminal, or in an interactive notebook.
 notebooks run in batch get no output.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

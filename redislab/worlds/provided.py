@@ -6,8 +6,6 @@ is a shell script that sends its arguments to the lab over a Unix socket and exi
 that it receives.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

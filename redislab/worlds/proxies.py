@@ -14,8 +14,6 @@ The file can change at run time; `with_config` returns the new spec. nutcracker 
 at startup, while redislab's proxy also rereads it on SIGHUP.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

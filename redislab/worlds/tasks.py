@@ -5,8 +5,6 @@ at the same moment. redis-py wraps each write in `wait_for`, so a client's loop 
 after `cancel`, and code that waits for it would hang.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

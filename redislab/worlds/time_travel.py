@@ -3,8 +3,6 @@
 As with a real Redis, the application travels and the servers don't.
 """
 
-from __future__ import annotations
-
 import datetime as dt
 import sys
 import time

@@ -1,7 +1,5 @@
 """The `port` fixture: one real Redis server, shared by the benchmark tests that request it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

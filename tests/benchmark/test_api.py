@@ -3,8 +3,6 @@
 Also tests open-loop mode, which sends requests on a schedule instead of after each reply.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal
@@ -108,7 +106,7 @@ def _is_running(pid: int) -> bool:
     try:
         with open(f"/proc/{pid}/stat", encoding="ascii") as stat:  # noqa: PTH123
             return stat.read().rsplit(")", 1)[1].split()[0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False
     finally:
         os.sched_yield()

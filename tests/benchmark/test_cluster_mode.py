@@ -1,7 +1,5 @@
 """The benchmark's cluster mode: finding the masters, hash tags, and following a failover."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """`redislab benchmark` prints the same lines as redis-benchmark, apart from the numbers."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

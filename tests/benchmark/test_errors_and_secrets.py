@@ -1,7 +1,5 @@
 """Errors and secrets that pass between the load generator's subprocess and its caller."""
 
-from __future__ import annotations
-
 import socket
 from threading import Thread
 

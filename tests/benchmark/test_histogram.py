@@ -1,7 +1,5 @@
 """The histogram matches exact statistics within its configured precision."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Parsing of the `redislab benchmark` command-line options."""
 
-from __future__ import annotations
-
 import subprocess
 from typing import Any
 

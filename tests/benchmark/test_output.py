@@ -1,7 +1,5 @@
 """The benchmark's progress line, redis-benchmark 4.0 formats, and reply parser without hiredis."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 

@@ -1,7 +1,5 @@
 """How the benchmark handles lost connections, deadlines and idle connections."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Shared fixtures for client tests: ioredis, at a pinned version."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Run redis-cli in a pseudo-terminal and capture its screen output."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import fcntl

@@ -1,7 +1,5 @@
 """Unmodified ioredis, the most common JavaScript client, against the redislab server."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

@@ -3,8 +3,6 @@
 The permissions are those listed in the Redis documentation. Real Redis gave the same results.
 """
 
-from __future__ import annotations
-
 import pytest
 import redis
 

@@ -1,7 +1,5 @@
 """Unmodified redis-benchmark against the redislab server."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -1,7 +1,5 @@
 """Unmodified redis-cli gives the same output with redislab and Redis, in a terminal or a pipe."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Unmodified redis-py against the redislab server: blocking and asyncio, RESP2 and RESP3."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 

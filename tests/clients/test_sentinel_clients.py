@@ -5,8 +5,6 @@ redislab nodes, real Redis and a mix. The blocking client is stock redis-py on t
 it sees what an application would see.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import threading

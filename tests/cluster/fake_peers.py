@@ -5,8 +5,6 @@ owned by the test and sends only what the test sends. The node timeout is long e
 cluster stays as it is.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

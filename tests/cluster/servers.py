@@ -1,7 +1,5 @@
 """Cluster nodes as processes, real Redis or redislab, joined by the real `redis-cli`."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import time

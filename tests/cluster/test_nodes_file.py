@@ -1,7 +1,5 @@
 """`nodes.conf` in real Redis and redislab: locking, corruption and compatibility."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """TLS for the bus, clients and MIGRATE in a mixed cluster of real Redis and redislab."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -48,7 +48,7 @@ class Network:
         draft.write_text(json.dumps({"addresses": self.addresses, "delay_s": delay_s}))
         draft.replace(self.folder / "zone")
 
-    def pod(self, name: str) -> "Pod":
+    def pod(self, name: str) -> Pod:
         pod = Pod(self, f"{name}.redis.test")
         self._cleanup.callback(lambda: print(pod.name, pod.log()[-6000:]))  # noqa: T201 - on failure
         self._cleanup.callback(pod.delete)

@@ -1,7 +1,5 @@
 """`redislab up`, as a shell or a CI job runs it."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

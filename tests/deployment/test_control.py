@@ -1,7 +1,5 @@
 """The control port's protocol. `test_topologies.py` checks what its faults do."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor

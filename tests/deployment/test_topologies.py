@@ -1,7 +1,5 @@
 """Every fault of the control port, on every topology, as a stock client sees it."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from functools import partial
@@ -238,7 +236,7 @@ def check_injected_or_refused(app, command, row):
     before = len(app.deployment.faults.history)
     try:
         app.control(" ".join([command, *map(str, row.example.values())]))
-    except (RuntimeError, ValueError):
+    except RuntimeError, ValueError:
         if app.deployment.topology == row.topology:
             raise
     else:

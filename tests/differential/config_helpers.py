@@ -1,7 +1,5 @@
 """Helpers for configuration tests: start a server from a file, and parse CONFIG GET replies."""
 
-from __future__ import annotations
-
 import contextlib
 import sys
 from collections.abc import Iterator

@@ -11,8 +11,6 @@ same kind of difference remains. The result is printed. `fuzz_generator.py` gene
 and `fuzz_runner.py` runs one and compares the servers.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections.abc import Callable, Iterable

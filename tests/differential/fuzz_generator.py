@@ -18,8 +18,6 @@ To test malformed calls too, about one call in eight is mutated: an argument is 
 duplicated, swapped, or replaced with something that no template would produce.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random

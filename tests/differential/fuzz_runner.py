@@ -5,8 +5,6 @@ receive, and the keyspace events. At the end it compares the data (DEBUG DIGEST,
 type, encoding, expiry and element order where defined) and the INFO counters.
 """
 
-from __future__ import annotations
-
 import re
 import select
 import time

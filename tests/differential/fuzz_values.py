@@ -4,8 +4,6 @@ They come from small pools: few keys, so that types collide; few elements, so th
 boundary values for 64-bit integers, Redis's encodings and its command syntax.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 

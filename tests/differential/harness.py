@@ -14,8 +14,6 @@ Replies are compared including their RESP types, and error messages must match e
 change a call file, record real Redis's replies again (`tests/stored_replies.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Helpers to write, load and check RDB files with real Redis and with our engine."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager

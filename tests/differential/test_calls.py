@@ -1,7 +1,5 @@
 """Our server against real Redis, call by call (`calls/*.txt`; see `harness.py`)."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.differential.harness import Case, read_cases, transcript

@@ -1,7 +1,5 @@
 """redis-cli's help and hints, which come from COMMAND DOCS, match those of real Redis."""
 
-from __future__ import annotations
-
 import os
 import pty
 import re

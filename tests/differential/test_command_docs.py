@@ -7,8 +7,6 @@ Prose is our own and is not compared: summaries, complexity, history, replacemen
 specs. The tests only check that each is present, and the version that it refers to.
 """
 
-from __future__ import annotations
-
 from itertools import product
 from types import SimpleNamespace
 

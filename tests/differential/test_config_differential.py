@@ -4,8 +4,6 @@ Two exceptions are deliberate: `bind` defaults to the loopback interface, and se
 on the operating system (its client limit, `oom_score_adj`) or on another port are left out.
 """
 
-from __future__ import annotations
-
 import socket
 import zlib
 from collections.abc import Iterator

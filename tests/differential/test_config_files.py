@@ -1,7 +1,5 @@
 """Compare redis.conf and command-line parsing, and CONFIG REWRITE, with real Redis."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Our server and real Redis reply the same to random command sequences (`fuzz.py`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

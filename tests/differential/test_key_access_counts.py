@@ -3,8 +3,6 @@
 With `lfu-log-factor 0`, a key's LFU counter counts every lookup, so OBJECT FREQ shows the accesses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """MIGRATE between our server and real Redis gives the same replies and keys in every direction."""
 
-from __future__ import annotations
-
 import socket
 import tempfile
 import time

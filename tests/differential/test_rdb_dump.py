@@ -1,7 +1,5 @@
 """DUMP and RESTORE payloads are interchangeable with real Redis, and both reject corrupt ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 

@@ -1,7 +1,5 @@
 """Corrupt RDB files are rejected as by real Redis, with the same messages."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

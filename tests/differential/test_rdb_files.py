@@ -1,7 +1,5 @@
 """RDB files are interchangeable: we load those of real Redis, and it loads ours."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Test helpers that run data commands directly on a keyspace, without a server or sockets."""
 
-from __future__ import annotations
-
 from random import Random
 
 from redislab.engine import load_commands

@@ -1,7 +1,5 @@
 """Count the memory of a keyspace from scratch, to check the running count against."""
 
-from __future__ import annotations
-
 from redislab.engine.footprint import sampled_key_bytes
 from redislab.engine.keyspace import Engine
 from redislab.engine.sizes import DICT_ENTRY_BYTES, table_bytes

@@ -1,7 +1,5 @@
 """Key expiry: on access, in the active cycle, on replicas, and in the replication stream."""
 
-from __future__ import annotations
-
 import pytest
 
 from redislab.engine.expiry import active_expire

@@ -1,7 +1,5 @@
 """Glob pattern matching, including patterns with very many stars."""
 
-from __future__ import annotations
-
 import pytest
 
 from redislab.engine.glob import matches

@@ -1,7 +1,5 @@
 """HyperLogLog: accuracy, the sparse and dense encodings, the cached count, and merging."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

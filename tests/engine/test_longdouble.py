@@ -3,8 +3,6 @@
 Addition is also compared with numpy's `longdouble` on machines that have the x87 type.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from random import Random
 

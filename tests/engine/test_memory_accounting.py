@@ -1,7 +1,5 @@
 """The engine's incrementally updated memory usage equals a full recount after every command."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from random import Random
 

@@ -1,7 +1,5 @@
 """Tests of what is propagated in place of commands that are random or blocking."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that the RDB fast path either matches the general parser or defers to it."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 
@@ -104,7 +102,7 @@ def test_fast_path_values_match_the_general_parser(kind):
         given = bytes(random.randbytes(2) + data)
         try:
             value, end = quick(given, 2)
-        except (NeedData, IndexError, RdbError):
+        except NeedData, IndexError, RdbError:
             end = len(given) + 1
         if end > len(given):
             left += 1

@@ -1,7 +1,5 @@
 """The guarantees of SCAN and its variants, the index behind them, and random sampling."""
 
-from __future__ import annotations
-
 from collections import Counter
 from random import Random
 

@@ -1,7 +1,5 @@
 """Tests that a snapshot captures one moment, whatever commands do while it is written."""
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Iterator
 from random import Random

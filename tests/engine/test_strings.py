@@ -1,7 +1,5 @@
 """String and generic key commands: keyspace events, COPY, LCS, and memory accounting."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

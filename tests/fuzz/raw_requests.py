@@ -4,8 +4,6 @@ The same seed gives the same bytes. The requests are chosen so that both servers
 regardless of timing.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 import socket

@@ -1,7 +1,5 @@
 """A misbehaving client neither blocks other clients nor leaks resources in our server."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """Random bytes get the same reply as from real Redis, and do not affect other clients."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from random import Random

@@ -1,7 +1,5 @@
 """The hiredis and pure Python request parsers agree on any bytes, however they are chunked."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """The server reports startup failures as Redis does, and shuts down promptly on a signal."""
 
-from __future__ import annotations
-
 import re
 import signal
 import socket

@@ -4,8 +4,6 @@ Every write appends a unique item to one list. After a crash, the recovered list
 what was written, contain every item that should be durable, and have no partial transaction.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """A test dataset with every type and encoding, and queries for comparing it across servers."""
 
-from __future__ import annotations
-
 import re
 
 from tests.servers import Wire

@@ -7,8 +7,6 @@ generated this way by the server in its name:
         /usr/bin/valkey-server tests/persistence/files/valkey-9.1.rdb
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from pathlib import Path

@@ -4,8 +4,6 @@ A scenario is a generator that takes a `Server` and yields whatever must match o
 INFO fields, file names. The logs are compared too, with all numbers masked.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from pathlib import Path

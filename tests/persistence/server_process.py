@@ -3,8 +3,6 @@
 Either kind of server can then read the files that the other one wrote.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 import signal

@@ -1,7 +1,5 @@
 """Tests of the AOF parser with any chunk size, and with truncated or corrupt files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from random import Random
 

@@ -1,7 +1,5 @@
 """Corrupt files are rejected with Redis's log messages and exit code, and stay unchanged."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

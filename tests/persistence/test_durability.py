@@ -4,8 +4,6 @@ The guarantees are those of `appendfsync`. A killed process keeps everything it 
 failure may lose anything that was not fsynced.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import gc

@@ -1,7 +1,5 @@
 """redislab and Redis load each other's files, and Redis's checkers accept redislab's files."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Replies are held until the AOF has their writes, and none is lost or reordered."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from pathlib import Path

@@ -3,8 +3,6 @@
 Kills, shutdowns and failed starts are tested in every world, and power failures only in `sim`.
 """
 
-from __future__ import annotations
-
 import signal
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Persistence scenarios give the same replies, files, INFO and logs on redislab and Redis."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of loading RDB files and DUMP payloads from servers other than Redis 7.0."""
 
-from __future__ import annotations
-
 from struct import pack
 from typing import Any
 

@@ -5,8 +5,6 @@ which redislab does not have; they are listed here and skipped, along with tests
 their state. All others must pass.
 """
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest

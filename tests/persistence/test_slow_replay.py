@@ -3,8 +3,6 @@
 Before 7.0, Redis wrote the scripts themselves to the AOF.
 """
 
-from __future__ import annotations
-
 import contextlib
 from pathlib import Path
 

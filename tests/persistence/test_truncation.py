@@ -4,8 +4,6 @@ Small files are truncated at every byte and large ones at random offsets. A samp
 also compared with real Redis.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from random import Random

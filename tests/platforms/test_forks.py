@@ -1,7 +1,5 @@
 """Forking while a lab is open, or after it was closed, affects neither the child nor the lab."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -6,8 +6,6 @@ As on macOS, they have 256 open files, only 127.0.0.1, and no netlink. The cases
 This installs the wheel, and needs root on Linux, with `unshare`, `setpriv` and `ip`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Run the labs, programs and book build under the Windows emulation in `windows/`."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -11,8 +11,6 @@ $ python -m tests.replication.chaos --world sim --seed 4711 --count 1   # repeat
 ```
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import time
@@ -168,9 +166,9 @@ class Chaos:
         """Send a command, ignoring errors and dropping the client if its connection fails."""
         try:
             self._client(name).execute_command(*words)
-        except (redis.ConnectionError, redis.TimeoutError):
+        except redis.ConnectionError, redis.TimeoutError:
             self._clients.pop(name).close()
-        except (redis.RedisError, ValueError, TypeError, IndexError, KeyError, AttributeError):
+        except redis.RedisError, ValueError, TypeError, IndexError, KeyError, AttributeError:
             pass  # many fuzzed commands are invalid, and redis-py cannot parse some replies
 
     # -- faults ----------------------------------------------------------------------------------

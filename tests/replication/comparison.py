@@ -6,8 +6,6 @@ between runs are normalized: ports become server names, and replication IDs are 
 appearance.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 import shlex

@@ -1,7 +1,5 @@
 """A scripted fake master and a redislab replica of it, in simulated time."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Callable, Coroutine, Mapping

@@ -4,8 +4,6 @@
 `RawMaster` listens and runs a test's script, which may follow or violate the protocol.
 """
 
-from __future__ import annotations
-
 import contextlib
 import select
 import socket

@@ -8,8 +8,6 @@ $ python -m tests.replication.stream_fuzzer --seed 1 --seconds 600
 ```
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import re

@@ -1,7 +1,5 @@
 """All nodes of a replication tree converge after any sequence of link cuts and kills."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Client-visible behavior of masters and replicas, compared with real Redis."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """Replication directives and aborted transfers, compared with real Redis."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import time

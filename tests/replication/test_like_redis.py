@@ -1,7 +1,5 @@
 """Replication replies, INFO and log lines, compared with real Redis."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

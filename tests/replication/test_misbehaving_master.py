@@ -1,7 +1,5 @@
 """With a misbehaving master, a replica drops the link, logs why, keeps its data and retries."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

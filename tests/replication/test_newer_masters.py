@@ -1,7 +1,5 @@
 """A redislab replica of a server other than Redis 7.0 receives its data set and stream."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import suppress

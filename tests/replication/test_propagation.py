@@ -1,7 +1,5 @@
 """A redislab master propagates the same commands as real Redis."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 

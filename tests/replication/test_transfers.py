@@ -1,7 +1,5 @@
 """The full sync variants (SYNC, disk, diskless, redis-cli), compared with real Redis."""
 
-from __future__ import annotations
-
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path

@@ -18,8 +18,6 @@ $ python -m tests.ring.chaos --seed 4711 --count 1 --seconds 300   # one run, lo
 ```
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import re

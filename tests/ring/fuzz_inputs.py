@@ -4,8 +4,6 @@
 here to minimize an input that shows a difference.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import pairwise

@@ -11,8 +11,6 @@ ketama pool and a modula pool, and each pool gets its own hash tag and keys. The
 nutcracker ejects them, and new keys are looked up among the remaining servers.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import string

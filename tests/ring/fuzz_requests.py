@@ -19,8 +19,6 @@ differences documented in `book/differences.md` are recognized by the functions 
 `KNOWN_DIFFERENCES`.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import re

@@ -5,8 +5,6 @@ the server that nutcracker chose. Everything except nutcracker runs on one event
 requested in pipelines.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools

@@ -5,8 +5,6 @@ server labels, weights too small to get a point on the hash ring, one server, an
 have all lengths up to about 200 bytes and include text, binary data and all sorts of hash tags.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ Faults may make requests fail, but must violate none of that module's checks on 
 placement. The same seed must give the same run.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from tests.ring.chaos import run

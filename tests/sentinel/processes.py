@@ -1,7 +1,5 @@
 """Run Sentinels, real or redislab, and their monitored servers as processes."""
 
-from __future__ import annotations
-
 import contextlib
 import sys
 import tempfile

@@ -3,8 +3,6 @@
 `tests/differential/harness.py` describes the notation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

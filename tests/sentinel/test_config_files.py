@@ -1,7 +1,5 @@
 """Errors in sentinel.conf and on the command line, compared with the real redis-sentinel."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

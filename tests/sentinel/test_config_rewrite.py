@@ -4,8 +4,6 @@ Both run in turn on the same file at the same path, so their output should be eq
 appended and repeated lines by a hash table, so those lines are compared sorted.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

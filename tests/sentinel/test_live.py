@@ -3,8 +3,6 @@
 Values that must differ are masked: times, and the identity of the other Sentinel.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import time

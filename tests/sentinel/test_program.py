@@ -1,7 +1,5 @@
 """The `redislab sentinel` process: its log, files, signals and help text."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import signal

@@ -3,8 +3,6 @@
 In the world `sim`, a test can pass minutes of timeouts in milliseconds.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

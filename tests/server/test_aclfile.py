@@ -1,7 +1,5 @@
 """Tests of the ACL file, on redislab and on real Redis."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable, Iterator

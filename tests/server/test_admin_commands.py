@@ -1,7 +1,5 @@
 """Tests of HELP, DEBUG, LATENCY, MODULE and other rare commands; most also run on real Redis."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

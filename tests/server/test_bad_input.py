@@ -1,7 +1,5 @@
 """Malformed requests get the same reply as from Redis and do not affect other clients."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest
@@ -38,7 +36,7 @@ def reply_to(address: Address, data: bytes) -> bytes:
             connection.shutdown(socket.SHUT_WR)
             while chunk := connection.recv(65536):
                 received += chunk
-        except (ConnectionResetError, BrokenPipeError, OSError):
+        except ConnectionResetError, BrokenPipeError, OSError:
             return received  # closed with our bytes unread
         return received
 

@@ -4,8 +4,6 @@ Each scenario runs against both servers and returns its clients' replies. The bl
 deterministic by polling the number of blocked clients, not by sleeping.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import closing
 from typing import Any

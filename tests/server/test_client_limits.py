@@ -3,8 +3,6 @@
 Also covers whether DEBUG is enabled, and details of CLIENT LIST and SLOWLOG.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import time

@@ -1,7 +1,5 @@
 """Tests with concurrent clients: transactions, pauses, sleep, kill and client-side caching."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Keyspace events of collection commands match real Redis in name and order."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.servers import Address, Wire

@@ -1,7 +1,5 @@
 """Tests of the `redislab` command line: help, file permissions, daemonizing and error hints."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

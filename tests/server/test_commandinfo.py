@@ -1,7 +1,5 @@
 """Tests of the command specs: table parsing, key extraction and COMMAND replies."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Unit tests of configuration parsing, CONFIG SET and CONFIG REWRITE, without real Redis."""
 
-from __future__ import annotations
-
 import io
 import subprocess
 import sys

@@ -4,8 +4,6 @@ Our nodes are created but not started, which keeps testing many configurations c
 starts a real Redis for comparison.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

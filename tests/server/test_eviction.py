@@ -1,7 +1,5 @@
 """Tests of eviction policies on redislab, on real Redis and in a simulation."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 

@@ -4,8 +4,6 @@ The server turns off automatic garbage collection, so a closed connection must l
 cycles behind.
 """
 
-from __future__ import annotations
-
 import gc
 import subprocess
 import sys

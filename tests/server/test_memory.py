@@ -4,8 +4,6 @@ Tests that take the `client` fixture expect the same from our server and from re
 the others check our server's internal memory accounting.
 """
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Iterator

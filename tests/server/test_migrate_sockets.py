@@ -3,8 +3,6 @@
 MIGRATE's replies are compared with those of real Redis in `tests/differential`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 

@@ -1,7 +1,5 @@
 """Unit tests of replication state: backlog, history, handshake table and stream encoding."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

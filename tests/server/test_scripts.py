@@ -1,7 +1,5 @@
 """Tests of long-running Lua scripts and functions; most also run on real Redis."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import threading

@@ -1,7 +1,5 @@
 """Tests of encodings, line endings and typographic quotes in configs, ACL files and scenarios."""
 
-from __future__ import annotations
-
 import codecs
 import json
 from collections.abc import Callable

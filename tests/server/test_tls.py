@@ -1,7 +1,5 @@
 """Tests of TLS for clients: authentication, runtime reconfiguration and invalid settings."""
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Fixtures for running Redis's own Tcl test suite."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -10,8 +10,6 @@ Sentinel has a separate suite, which starts five Sentinels and five servers. So 
 with twenty nodes.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

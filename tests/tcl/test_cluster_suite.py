@@ -6,8 +6,6 @@ suite doesn't expect, so `make test-suites` runs one test at a time. The cluster
 suite start two to five nodes. Both sets start, stop, kill and restart the nodes themselves.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -8,8 +8,6 @@ that need to start their own. For units that would be skipped entirely, the suit
 itself (`UNITS_THAT_START_SERVERS`).
 """
 
-from __future__ import annotations
-
 import socket
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack

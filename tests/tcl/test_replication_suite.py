@@ -3,8 +3,6 @@
 Every test must pass, except those in `known_failures.py`.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

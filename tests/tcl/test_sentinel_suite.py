@@ -9,8 +9,6 @@ them depend on how the real server behaves: 00 expects a killed server to be bac
 seconds, and 12 expects the killed server's child process to finish a save.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

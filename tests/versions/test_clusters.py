@@ -4,8 +4,6 @@ Cluster bus messages from Redis 8 and Valkey 9 carry more extensions after the g
 those of 7.0, and newer servers identify shards by IDs that our nodes do not have.
 """
 
-from __future__ import annotations
-
 import os
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that the request parser gives the same commands for every code path and chunking."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of quoting a word for a lab server's configuration file."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """After a stall, the loop reads pending socket data before it fires timers."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import time

@@ -29,7 +29,7 @@ class ForkServer:
 
     def fork(
         self, arguments: Sequence[str], folder: str, variables: Mapping[str, str], niceness: int
-    ) -> "ForkedKernel | None":
+    ) -> ForkedKernel | None:
         """Start a kernel with ipykernel's arguments. Return None if the server has died."""
         request = {
             "arguments": list(arguments),
@@ -44,7 +44,7 @@ class ForkServer:
             try:
                 print(json.dumps(request), file=self._process.stdin, flush=True)
                 return ForkedKernel(int(self._process.stdout.readline()))
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 return None
 
     def close(self) -> None:
@@ -95,7 +95,7 @@ class ForkedKernel:
         self.send_signal(signal.SIGKILL)
 
 
-def _start_server(variables: Mapping[str, str]) -> "subprocess.Popen[str]":
+def _start_server(variables: Mapping[str, str]) -> subprocess.Popen[str]:
     return subprocess.Popen(
         [sys.executable, "-P", str(Path(__file__).with_name("fork_server.py"))],
         stdin=subprocess.PIPE,

@@ -62,14 +62,14 @@ class Durations:
     known: dict[str, tuple[float, int]] = field(default_factory=dict)
 
     @classmethod
-    def read(cls, file: Path) -> "Durations":
+    def read(cls, file: Path) -> Durations:
         """Load the durations from a file, or start empty if it is missing or invalid."""
         try:
             stored = json.loads(file.read_text(encoding="utf-8"))
             known = {
                 name: (float(duration), int(cells)) for name, (duration, cells) in stored.items()
             }
-        except (OSError, ValueError, TypeError, AttributeError):
+        except OSError, ValueError, TypeError, AttributeError:
             known = {}
         return cls(file, known)
 

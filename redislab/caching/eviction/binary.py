@@ -4,8 +4,6 @@ None of them has a header, so the format is inferred from the first bytes. Recor
 layout are refused, because reading their fields as keys would give a plausible but wrong curve.
 """
 
-from __future__ import annotations
-
 import io
 import struct
 from array import array

@@ -1,7 +1,5 @@
 """Turn the rows of a table into reads, using its columns for the operation and the count."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence

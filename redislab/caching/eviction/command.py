@@ -1,7 +1,5 @@
 """`redislab cache-size`: print the hit rate that each cache size would get on a trace."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time

@@ -5,8 +5,6 @@ its key, including that key. It hits in every LRU cache of at least that size, s
 over a trace gives the hits of all sizes.
 """
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_left
 from collections.abc import Callable, Hashable, Iterable, Sequence

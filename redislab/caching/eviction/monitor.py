@@ -9,8 +9,6 @@ A command counts if it reads values, once for each of its keys. Writes don't, be
 they follow a miss that has been counted already. Nor do scripts: MONITOR lists their commands.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator

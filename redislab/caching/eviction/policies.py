@@ -4,8 +4,6 @@ Each cache starts empty, holds `size` keys, and stores every key that it misses,
 an application uses cache-aside. These are also the rules of the libCacheSim simulator.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import OrderedDict
 from collections.abc import Hashable, Iterable

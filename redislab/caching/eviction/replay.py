@@ -1,7 +1,5 @@
 """Replay a trace on a lab's server, to measure the eviction policies that Redis really has."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
 from statistics import fmean

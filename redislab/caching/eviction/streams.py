@@ -1,7 +1,5 @@
 """Unpack and decode a trace file as a stream, judging by its content and not by its name."""
 
-from __future__ import annotations
-
 import io
 import re
 from collections import Counter
@@ -252,7 +250,7 @@ def _match(names_by_pattern: dict[bytes, str], head: bytes) -> str:
 def _reporting_damage(packing: str) -> Iterator[None]:
     try:
         yield
-    except (TraceError, MemoryError):
+    except TraceError, MemoryError:
         raise
     except Exception as error:  # each decompressor has exception classes of its own
         if not packing:

@@ -1,7 +1,5 @@
 """Generate a trace in which a few keys get most of the requests."""
 
-from __future__ import annotations
-
 from itertools import accumulate
 from random import Random
 

@@ -1,7 +1,5 @@
 """Find the keys in text with one request per line: a bare key, a row of a table, or JSON."""
 
-from __future__ import annotations
-
 import csv
 import json
 import re

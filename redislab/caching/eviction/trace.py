@@ -1,7 +1,5 @@
 """Read a trace of requests from a file or from text, in whichever format it has."""
 
-from __future__ import annotations
-
 import codecs
 import io
 import os

@@ -1,7 +1,5 @@
 """Call a strategy's functions, and turn their failures into messages that name the line."""
 
-from __future__ import annotations
-
 import inspect
 import reprlib
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Run a lock strategy through one fault, or through many trials until it fails."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterable
 from dataclasses import replace

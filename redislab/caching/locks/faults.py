@@ -3,8 +3,6 @@
 The durations suit a lock with a TTL of two seconds, and grow with a longer one.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Inspect a lock's keys from outside, without knowing their names or what they contain."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -5,8 +5,6 @@ worker at an exact command, and then crash it, let a rival overtake it, or freez
 has passed to another worker.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

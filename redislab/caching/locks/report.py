@@ -1,7 +1,5 @@
 """What happened in a trial: who held the lock when, and what became of the data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import combinations

@@ -1,7 +1,5 @@
 """The resource that the lock protects: one row of a database, which never fails."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass

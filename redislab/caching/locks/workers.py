@@ -1,7 +1,5 @@
 """Workers that run a lock strategy on a lab's event loop, and can be paused like processes."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections import Counter

@@ -1,7 +1,5 @@
 """Run a design's functions on one lab, stall or crash them at a step, and judge the result."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Awaitable, Callable, Iterator, Sequence

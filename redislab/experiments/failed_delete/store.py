@@ -1,7 +1,5 @@
 """The database of a trial: rows, an outbox table and a change log."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

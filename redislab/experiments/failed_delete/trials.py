@@ -1,7 +1,5 @@
 """The faults of a trial, and the search for the point at which each one does the most harm."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from itertools import cycle

@@ -7,8 +7,6 @@ the connection, below redis-py's retries, so that its own error handling runs.
 A request that uses `asyncio.gather` or starts tasks has several steps ready, and any can be next.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Iterator
@@ -133,7 +131,7 @@ class Actor:
             if not self._has_crashed:
                 self._run.answers[self.name] = bool(result)
                 self._record("", trc("request", "returns {value!r}", value=result))
-        except (_Crash, BaseExceptionGroup):  # a TaskGroup wraps the crash
+        except _Crash, BaseExceptionGroup:  # a TaskGroup wraps the crash
             if not self._has_crashed:
                 raise
             await self._client.connection_pool.disconnect()

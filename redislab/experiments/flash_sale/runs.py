@@ -1,7 +1,5 @@
 """What a search is asked to run, and what it finds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """The flash sale and the rate limiter, with the rules that they must keep."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial, reduce
 from typing import Any

@@ -1,7 +1,5 @@
 """A depth-first search through the interleavings of a scenario's requests."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from typing import Any, NamedTuple

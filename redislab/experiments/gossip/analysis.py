@@ -5,8 +5,6 @@ new node, and the time until an unresponsive node is flagged FAIL. Each runs the
 `model.py`, starting from a cluster in steady state, and is deterministic. Times are in seconds.
 """
 
-from __future__ import annotations
-
 import pickle
 from dataclasses import dataclass
 from functools import lru_cache

@@ -23,8 +23,6 @@ The initial nodes are masters with slots; a node that joins has none. Nodes are 
 number, and times are in seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from math import ceil, inf

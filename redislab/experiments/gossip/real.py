@@ -9,8 +9,6 @@ Forming a cluster with MEET is slow, so each node starts with a `nodes.conf` tha
 the others, as after a restart. Every node is a master with an equal share of the slots.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

@@ -6,8 +6,6 @@ because tracking belongs to the pair. It uses redis-py's connections directly, s
 reconnect without telling anyone.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import random

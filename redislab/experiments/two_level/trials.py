@@ -5,8 +5,6 @@ staleness is the time between those two moments. Designs that are compared run s
 lab, so the same failure hits all of them at the same time.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from collections.abc import Callable, Sequence

@@ -4,8 +4,6 @@ Their texts go through `tr`, except for the docstrings of drills, fixes and shor
 `book/tools/generated/incidents.py` lists for the catalogs.
 """
 
-from __future__ import annotations
-
 import pkgutil
 from importlib import import_module
 

@@ -1,7 +1,5 @@
 """Track what a notebook's failed cells have left unfinished, for the cells that build on them."""
 
-from __future__ import annotations
-
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 

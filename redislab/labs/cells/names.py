@@ -1,7 +1,5 @@
 """Find the global names that a cell reads and binds, following Python's scoping rules."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Read the notebook that a kernel belongs to, since a kernel only sees the cells that it runs."""
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import dataclass
@@ -22,7 +20,7 @@ def saved_cells() -> list[SavedCell]:
     try:
         # Jupyter Server passes the notebook's path to its kernel.
         cells = json.loads(Path(os.environ["JPY_SESSION_NAME"]).read_bytes())["cells"]
-    except (KeyError, OSError, ValueError):
+    except KeyError, OSError, ValueError:
         return []
     return [
         SavedCell(

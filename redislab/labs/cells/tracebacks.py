@@ -4,8 +4,6 @@ IPython prints the code around every frame, and a lesson's hidden cells contain 
 `%tb` still shows the full traceback.
 """
 
-from __future__ import annotations
-
 import traceback
 from types import TracebackType
 from typing import Any

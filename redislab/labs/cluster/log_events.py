@@ -1,7 +1,5 @@
 """Parse failover events from the log lines of cluster nodes, both redislab and real ones."""
 
-from __future__ import annotations
-
 import re
 
 # The name of each event, and the pattern of its log line.

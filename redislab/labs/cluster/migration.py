@@ -6,8 +6,6 @@ resharding in the background. A driver throws an error reply into the generator 
 `redis.ResponseError`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

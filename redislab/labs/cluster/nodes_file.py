@@ -5,8 +5,6 @@ epoch. But it raises its own epoch without a vote if another master has the same
 also if it finds that an import has ended. Its successor then copies its empty or stale data set.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from redislab.cluster.slots import iter_slots

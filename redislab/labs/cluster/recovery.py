@@ -1,7 +1,5 @@
 """What keeps a cluster from recovering after its faults have ended, as functions of a snapshot."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member

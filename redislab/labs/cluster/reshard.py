@@ -6,8 +6,6 @@ pick the node that a new node should MEET and explain a failed CLUSTER FAILOVER.
 I/O.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from itertools import cycle, islice
 from numbers import Integral

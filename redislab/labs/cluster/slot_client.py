@@ -5,8 +5,6 @@ This client follows `MOVED` and `ASK` as the specification requires, using one s
 per node. It makes no random choices, so runs in "sim" are deterministic.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_right
 from collections import Counter
@@ -125,7 +123,7 @@ class SlotClient:
                 self.redirects.refused += 1
                 retries += 1
                 await asyncio.sleep(_TRYAGAIN_DELAY_SECONDS)
-            except (redis.ConnectionError, redis.TimeoutError):
+            except redis.ConnectionError, redis.TimeoutError:
                 await self._forget(address)
                 raise
         problem = "TRYAGAIN replies" if retries == REDIRECTIONS_MAX else "MOVED/ASK redirects"

@@ -1,7 +1,5 @@
 """Snapshots of a `ClusterLab`, and a parser for CLUSTER NODES."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass

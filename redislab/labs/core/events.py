@@ -1,7 +1,5 @@
 """A lab's events: a list that displays as a table, and the parser that finds them in logs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from html import escape
 from typing import Generic, TypeVar

@@ -10,8 +10,6 @@ Views show the user-facing message (`redislab.views.core.errors`), and treat an 
 as a bug. Only the user-facing message is translated.
 """
 
-from __future__ import annotations
-
 from typing import TypeVar
 
 from redislab.i18n import tr

@@ -5,8 +5,6 @@ history. So a lab or view from a new run of a cell closes those from earlier run
 from the same run coexist, and nothing is closed outside notebooks.
 """
 
-from __future__ import annotations
-
 import sys
 import weakref
 from collections.abc import Iterator

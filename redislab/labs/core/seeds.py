@@ -1,7 +1,5 @@
 """Parse the `--seeds` option of the command lines."""
 
-from __future__ import annotations
-
 SEEDS_MAX = 100_000
 
 

@@ -1,7 +1,5 @@
 """Snapshots of a single node, built from its INFO reply."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any

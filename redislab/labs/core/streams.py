@@ -5,8 +5,6 @@ ACK if its fork child hasn't exited yet. Then the replica is listed as online, b
 a second.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any

@@ -1,7 +1,5 @@
 """Word the error of a wait that timed out: one line on what it waited for, and a note."""
 
-from __future__ import annotations
-
 import ast
 import linecache
 from collections.abc import Callable

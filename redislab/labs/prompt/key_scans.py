@@ -4,8 +4,6 @@ They send the same commands as redis-cli 7.0, and print the same text. redis-cli
 its summary in a random order; here the order is fixed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from bisect import bisect_left

@@ -1,7 +1,5 @@
 """Parse a line for redis-cli: a bare command, or one with the program's name and options."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

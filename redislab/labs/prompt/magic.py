@@ -4,8 +4,6 @@
 and call it directly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from redislab.labs.lab import Lab

@@ -5,8 +5,6 @@ resulting key-to-shard mapping. Neither does any I/O, so a lab can compute a key
 the proxies do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from random import Random

@@ -5,8 +5,6 @@ the time of its last ejection, but not whether it is still ejected. That is deri
 time and `server_retry_timeout`, as in the proxy itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, TypeVar

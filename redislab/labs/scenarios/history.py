@@ -4,8 +4,6 @@ Polls, the queries that the lab sends to its nodes for `snapshot` and `topology`
 because an exact replay must repeat them. Polls at a steady interval share one entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -7,8 +7,6 @@ the kind adds the bounds of the numeric ones.
 To support another lab, add an entry to `LAB_KIND_BY_NAME`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, fields, is_dataclass
 from importlib import import_module

@@ -1,7 +1,5 @@
 """Check the `options` of the actions in a scenario (a saved lab run) against the lab's methods."""
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable
 from inspect import Parameter, signature

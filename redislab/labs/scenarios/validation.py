@@ -3,8 +3,6 @@
 Every error message describes the problem in one line.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import sys

@@ -1,7 +1,5 @@
 """Snapshots of a `SentinelLab`, and parsers for Sentinel replies and log lines."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence

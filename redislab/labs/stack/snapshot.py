@@ -1,7 +1,5 @@
 """Snapshots of a `StackLab`: its shards, Sentinels, proxies and virtual IP."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any

@@ -5,8 +5,6 @@ proxy hosts, so cutting the link between two hosts blocks them. Once per second,
 its own proxy with PING, like the keepalived script in lesson 6.2.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from functools import partial

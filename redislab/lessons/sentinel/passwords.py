@@ -1,7 +1,5 @@
 """The checker and figures of lesson 3.5, Passwords and Permissions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from contextlib import suppress

@@ -7,8 +7,6 @@ Redis may still reject the count, because the proxy checks only enough to find t
 differs from its tables: MOVE is listed there but is refused.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final, Literal
 

@@ -10,8 +10,6 @@ true`, which twemproxy treats as a memcached pool, is rejected. `client_connecti
 twemproxy parses but ignores, is enforced.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace

@@ -10,8 +10,6 @@ back; if it is still down, it takes the same number of failures to eject it agai
 The rules are a table so that they are in one place and the book can draw its diagram from them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final

@@ -1,7 +1,5 @@
 """`redislab proxy --explain KEY`: show which server owns a key, and why."""
 
-from __future__ import annotations
-
 from random import Random
 
 from redislab.ring.placement import Placement

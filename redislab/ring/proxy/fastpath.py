@@ -8,8 +8,6 @@ Their routes are cached by the bytes before the value, which leaves only the val
 check.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from redislab.ring.cache import CACHED_KEYS_MAX, KEY_LENGTH_MAX, KeyCache

@@ -3,8 +3,6 @@
 Follows `src/nc.c` and `src/nc_signal.c` of twemproxy 0.5.0. Uses uvloop if it is installed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os
@@ -166,7 +164,7 @@ def _resolves(host: str, port: int) -> bool:
         return len(os.fsencode(host)) < _SOCKET_PATH_MAX
     try:
         socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return False
     return True
 

@@ -5,8 +5,6 @@ They are parsed like getopt_long: short options can be combined (-dt) or have th
 twemproxy 0.5.0 and uses its error messages.
 """
 
-from __future__ import annotations
-
 import getopt
 from dataclasses import dataclass
 from typing import Final

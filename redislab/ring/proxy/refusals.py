@@ -5,8 +5,6 @@ Nearly every refusal follows from one of these two facts. The rest are commands 
 that twemproxy does not support, because it has no rule for finding their key.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from redislab.ring.proxy.commands import COMMANDS, UNLIMITED_ARITY

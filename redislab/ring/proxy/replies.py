@@ -7,8 +7,6 @@ Follows `redis_parse_rsp` in `src/proto/nc_redis.c` of twemproxy 0.5.0, except t
 nested arbitrarily.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from redislab.ring.proxy.strings import BULK_SEPARATOR, CRLF, LENGTH_PREFIXES

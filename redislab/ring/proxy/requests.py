@@ -10,8 +10,6 @@ then into strings. An argument can contain such a sequence too. In that case a p
 its declared length, and `RequestReader`, which follows the lengths, takes over.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Dataclasses for the proxy's configuration, which `conf.py` parses."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from redislab.ring.distributions import DEFAULT_DISTRIBUTION

@@ -3,8 +3,6 @@ r"""Proxy helpers for length-prefixed RESP bulk strings without their "$" marker
 Splitting requests or replies before each bulk string leaves pieces in this form.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 CRLF: Final = b"\r\n"

@@ -7,8 +7,6 @@ busy or suspended, it extends the deadline once, by the length of that delay. `c
 `src/nc_core.c` of twemproxy 0.5.0 also reads first, and waits again after a suspension.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -4,8 +4,6 @@ The master sends an advertisement to all other routers once per interval, as IP 
 multicast group 224.0.0.18. The layout and checksum follow RFC 5798, section 5.2.
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass
 from ipaddress import IPv4Address

@@ -1,7 +1,5 @@
 """A VRRP router, which runs the state machine of `table.py` with timers on a network segment."""
 
-from __future__ import annotations
-
 import asyncio
 from contextvars import copy_context
 from dataclasses import dataclass

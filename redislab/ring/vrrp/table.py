@@ -9,8 +9,6 @@ fails gives up the address (the FAULT state), and a master answers a lower-prior
 with its own advertisement and a gratuitous ARP, where the RFC lets it stay silent.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 from ipaddress import IPv4Address

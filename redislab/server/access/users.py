@@ -6,8 +6,6 @@ arguments of ACL SETUSER (`+get`, `~key:*`, `>password`); `User.apply` applies o
 `User.describe` serializes them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from hashlib import sha256
 

@@ -5,8 +5,6 @@ Redis 7.0 command, implemented or not; implemented commands are registered in
 `redislab.engine.table`. `SENTINEL_COMMANDS` is the much smaller catalog for Sentinel.
 """
 
-from __future__ import annotations
-
 from redislab.server.command_specs.arguments import arguments
 from redislab.server.command_specs.loader import details, load
 from redislab.server.command_specs.model import (

@@ -17,8 +17,6 @@ The notation resembles the syntax in the Redis documentation, plus what COMMAND 
 | `a@6.2.0`, `a!2.8.12` | available since, deprecated since a version |
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

@@ -5,8 +5,6 @@ Follows COMMAND GETKEYS and GETKEYSANDFLAGS (`getKeysFromCommandWithSpecs` in `s
 command-specific function parses the arguments instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from redislab.server.command_specs.model import CommandSpec, KeySpec

@@ -21,8 +21,6 @@ keyword, searching from position 4", or `?` for unknown. `2#` is a key count at 
 by the keys. Without `..last` there is one key.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from functools import cache

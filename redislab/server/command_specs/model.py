@@ -4,8 +4,6 @@ They follow the Redis 7.0 command tables (`src/commands/*.json`) as COMMAND INFO
 report them, and use the same field names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property

@@ -5,8 +5,6 @@ their values, `file.py` parses files and the command line, `rewrite.py` rewrites
 `commands.py` has the commands.
 """
 
-from __future__ import annotations
-
 import os
 import posixpath
 from collections.abc import Callable, Iterable, Mapping, Sequence

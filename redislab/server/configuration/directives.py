@@ -19,8 +19,6 @@ One default differs from Redis: `bind` is the loopback interface, whereas Redis 
 configuration file listens on all interfaces and relies on protected mode.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

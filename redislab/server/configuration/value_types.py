@@ -5,8 +5,6 @@ Follows the typed tables in `src/config.c` of Redis 7.0, with identical error me
 type. Text is `str`; invalid UTF-8 passes through as surrogate escapes.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re

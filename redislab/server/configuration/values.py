@@ -5,8 +5,6 @@ negative number. The tuple types are described in `value_types.py`. A test check
 types against the table in `directives.py`.
 """
 
-from __future__ import annotations
-
 from redislab.server.configuration.value_types import BufferLimit
 
 

@@ -9,8 +9,6 @@ Beyond the measured sizes (500,000 elements, or a string of 5 MB) the last rate 
 underestimates real Redis.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Sequence

@@ -11,8 +11,6 @@ A file of type h is *history*: made obsolete by a rewrite, but not yet deleted. 
 set of files creates a new `Manifest`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Literal
 

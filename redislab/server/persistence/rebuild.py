@@ -5,8 +5,6 @@ split into commands of at most 64 elements. A stream is written as its entries, 
 then its groups.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any

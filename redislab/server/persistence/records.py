@@ -5,8 +5,6 @@ more leniently than client input (`loadSingleAppendOnlyFile` in `src/aof.c` of R
 depends on whether the file is truncated, as after a crash, or malformed.
 """
 
-from __future__ import annotations
-
 from redislab.wire.cnumbers import strtoll
 from redislab.wire.resp import bulks
 
@@ -109,7 +107,7 @@ class AofParser:
                     return None
                 end = begin + length + 1
                 words.append(buffer[begin : end - 1])
-        except (ValueError, IndexError):
+        except ValueError, IndexError:
             return None
         end += 1
         if not words or end > len(buffer):

@@ -8,8 +8,6 @@ Redis uses linked blocks instead of one buffer, but both keep the last `repl-bac
 plus any that a replica has not read yet.
 """
 
-from __future__ import annotations
-
 BACKLOG_SIZE_MIN = 16 * 1024  # the minimum of `repl-backlog-size`
 
 

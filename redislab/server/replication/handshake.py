@@ -6,8 +6,6 @@ handshake diagram from this table. The states and their order are those of `REPL
 `src/server.h` and `syncWithMaster` in `src/replication.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 from redislab.i18n import (

@@ -7,8 +7,6 @@ full resynchronization (PSYNC2). Follows `replicationCron`, `shiftReplicationId`
 `masterTryPartialResynchronization` in `src/replication.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 

@@ -5,8 +5,6 @@ atomically in MULTI and EXEC. The AOF has the same format. Follows `replicationF
 `src/replication.c` and `propagatePendingCommands` in `src/server.c` of Redis 7.0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from redislab.wire.resp import request

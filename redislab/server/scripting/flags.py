@@ -5,8 +5,6 @@ registered (`src/script.c` and `evalExtractShebangFlags` in `src/eval.c` of Redi
 without a shebang has no declared flags (None), and its commands are checked one by one.
 """
 
-from __future__ import annotations
-
 from redislab.engine.errors import CommandError
 from redislab.wire.requests import split_words
 

@@ -10,8 +10,6 @@ two kinds of error: a string prefixed with the call location (`luaL_error`), or 
 message in `err` (`luaPushError`).
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterable, Sequence
 from importlib.resources import files

@@ -4,8 +4,6 @@ lupa has no build for Pyodide, so the website installs Lua compiled to WebAssemb
 (`book/alive/lua.py`). The sandbox and the libraries are the same on both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Protocol
 

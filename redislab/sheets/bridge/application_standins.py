@@ -5,8 +5,6 @@ The functions run on an event loop of their own, in step with the lab of `applic
 there. So the rows, the records and the verdict are out of the student's reach.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import random
@@ -321,7 +319,7 @@ class _Application:
             call = self._servers[server][kind](cache, database, *arguments)
             frame = getattr(call, "cr_frame", None)
             value = await call
-        except (KeyboardInterrupt, GeneratorExit):
+        except KeyboardInterrupt, GeneratorExit:
             raise
         except BaseException as error:
             place = _innermost(traceback.walk_tb(error.__traceback__))

@@ -9,8 +9,6 @@ that the trial handed out, let time pass, and exchange bytes with a simulated se
 The limits count requests and simulated seconds, so they are the same on every machine.
 """
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Exercise sheet grading: the JSON messages between a student's code and the grader."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from numbers import Integral, Real

@@ -4,8 +4,6 @@
 and most classes and objects of libraries, exist once in a process and so remain shared.
 """
 
-from __future__ import annotations
-
 import builtins
 from abc import ABCMeta
 from contextlib import suppress

@@ -9,8 +9,6 @@ Libraries keep caches of their own. So in modules and classes, only new attribut
 that the student's code names. Objects that only a library's function returns are not seen.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections import deque

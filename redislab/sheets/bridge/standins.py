@@ -4,8 +4,6 @@ A client is a stock `redis.Redis` whose socket forwards bytes to the lab. So eve
 exception class and return type is redis-py's own. Nothing here needs threads or signals.
 """
 
-from __future__ import annotations
-
 import builtins
 import dis
 import math

@@ -1,7 +1,5 @@
 """The arguments and help of `redislab sheets`, which makes and grades exercise sheets."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

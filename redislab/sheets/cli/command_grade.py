@@ -1,7 +1,5 @@
 """`redislab sheets grade`: grade submitted exercise sheets; write grades, feedback, a gradebook."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterable, Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """`redislab sheets list`, `make` and `answers`: the commands for handing out exercise sheets."""
 
-from __future__ import annotations
-
 import argparse
 import textwrap
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Terminal output of `redislab sheets`, the command that makes and grades exercise sheets."""
 
-from __future__ import annotations
-
 import sys
 
 

@@ -1,7 +1,5 @@
 """The files of `redislab sheets grade`: what earlier runs left, and what this run writes."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterable, Sequence
 from pathlib import Path

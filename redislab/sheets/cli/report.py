@@ -1,7 +1,5 @@
 """The summary of graded exercise sheets that `redislab sheets grade` prints for the instructor."""
 
-from __future__ import annotations
-
 import csv
 import io
 from collections import Counter

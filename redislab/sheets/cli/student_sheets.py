@@ -1,7 +1,5 @@
 """The sheet that a command's argument names, and each student's version of it."""
 
-from __future__ import annotations
-
 import argparse
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Questions of exercise sheet 7 (Redis as a cache). `cache_trials.py` judges the functions."""
 
-from __future__ import annotations
-
 import math
 
 from redislab.caching.eviction.policies import belady_hits, fifo_hits, lru_hits

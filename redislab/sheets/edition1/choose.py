@@ -4,8 +4,6 @@ Lesson 6.1 covers the material. Most answers are calculated with the rules in `r
 the question about a failed machine runs a simulated Sentinel lab.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

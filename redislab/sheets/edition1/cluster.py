@@ -1,7 +1,5 @@
 """Questions of exercise sheet 4: Cluster slots, redirects and fault tolerance."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

@@ -11,8 +11,6 @@ The times are seconds since the master died. The grader replays the steps at the
 with the same seed and checks the outcome, so handwritten steps count too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ The final sheet also reuses `partition_outcome_question` from sheet 3 (`sentinel
 different numbers there, since each sheet has its own seed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Questions of exercise sheet 1: a single server's protocol, memory use and benchmarks."""
 
-from __future__ import annotations
-
 import redis
 
 from redislab.i18n import tr, tr_noop

@@ -1,7 +1,5 @@
 """Questions of exercise sheet 2: replication, link outages and persistence."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from redislab.experiments.replica_outage import outage

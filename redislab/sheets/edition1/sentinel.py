@@ -4,8 +4,6 @@ Lessons 3.1 to 3.4 cover the material. Most of the functions that solve a questi
 answer run a simulated lab, which takes a few tenths of a second of real time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from typing import Any

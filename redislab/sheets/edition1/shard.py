@@ -1,7 +1,5 @@
 """Questions of exercise sheet 5: key placement, consistent hashing and the sharding proxy."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import redis

@@ -1,7 +1,5 @@
 """Questions of exercise sheet 6 (choosing a Redis deployment mode), second edition."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from redislab.choosing import choose

@@ -1,7 +1,5 @@
 """Questions of exercise sheet 4 (Redis Cluster), second edition."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The timed manual failover task of exercise sheet 3 (Sentinel), second edition."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from redislab.i18n import tr

@@ -1,7 +1,5 @@
 """Questions of the final exercise sheet (retries and durability), second edition."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Questions of exercise sheet 2 (replication and persistence), second edition."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

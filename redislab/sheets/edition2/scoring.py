@@ -1,7 +1,5 @@
 """Score a configuration file from a student's exercise sheet by the requirements that it meets."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Questions of exercise sheet 3 (Sentinel failover), second edition."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Questions of exercise sheet 5 (sharding and consistent hashing), second edition."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

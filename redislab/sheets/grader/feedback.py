@@ -1,7 +1,5 @@
 """Render a student's grade for an exercise sheet as a page of feedback."""
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The file has the columns that identify students and a single column of grades. T
 grades are left out, because importing them would undo every change made since the download.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import re

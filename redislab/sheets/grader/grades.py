@@ -1,7 +1,5 @@
 """Format the exercise sheet grades as tables for the instructor, and name the feedback pages."""
 
-from __future__ import annotations
-
 import csv
 import io
 import re

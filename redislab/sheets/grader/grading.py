@@ -13,8 +13,6 @@ gets a note that starts with `NEEDS_REVIEW`. Points that may not be earned hold 
 Feedback is in the language of the student's sheet, and what the instructor reads is in English.
 """
 
-from __future__ import annotations
-
 import gc
 import re
 import signal

@@ -4,8 +4,6 @@ Feedback quotes only what the student has seen already. Even an error's text cou
 a hidden test (`own/running.py`).
 """
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Store the grades of earlier runs of `redislab sheets grade`, in a private file by the table."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -95,7 +93,7 @@ def read_record(path: Path) -> Record:
                 key: {name: _sheet(each) for name, each in sheets.items()}
                 for key, sheets in stored["keys"].items()
             }
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         raise ValueError(
             f"{path}, which has the earlier grades, is damaged: restore it from a backup, or delete"
             " it and grade all hand-ins again"

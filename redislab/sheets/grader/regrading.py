@@ -4,8 +4,6 @@ A run changes only the students whose work it saw, or whom the overrides name. W
 student is decided before any notebook runs, so that the files to replace can be checked first.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

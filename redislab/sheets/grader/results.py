@@ -1,7 +1,5 @@
 """Turn graded notebooks into one grade per student and exercise sheet."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

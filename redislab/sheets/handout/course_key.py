@@ -5,8 +5,6 @@ and sheets that were handed out cannot be graded without it. Some were made with
 typed on the command line, so `grade` and `answers` take that too.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import os

@@ -6,8 +6,6 @@ here is a fixed word, because a student's name could have an underscore or a sla
 marking hides it. There are no folders, which early versions of Moodle don't look into.
 """
 
-from __future__ import annotations
-
 import io
 import re
 import zipfile
@@ -67,7 +65,7 @@ def _is_moodle_zip(path: Path) -> bool:
         with zipfile.ZipFile(path) as archive:
             names = archive.namelist()
             return archive.comment == _COMMENT and all(map(_MEMBER_PATTERN.fullmatch, names))
-    except (zipfile.BadZipFile, NotImplementedError, OSError, ValueError):
+    except zipfile.BadZipFile, NotImplementedError, OSError, ValueError:
         return False
 
 

@@ -14,8 +14,6 @@ out of the notebook. The sources of earlier editions are in the folders `edition
 editions have translations (`translation.py`).
 """
 
-from __future__ import annotations
-
 import json
 import re
 from copy import deepcopy

@@ -8,8 +8,6 @@ journal before it writes the file, and moves the journal into the ledger when it
 the journal counts only if the file matches it, so a run may be interrupted at any point.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Callable, Iterable
@@ -199,7 +197,7 @@ def _read_ledger_file(folder: Path) -> dict[str, Any]:
         ledger = {"format": int(stored["format"])} | {
             part: dict(stored.get(part, {})) for part in ("files", "editions")
         }
-    except (FileNotFoundError, ValueError, LookupError, TypeError):
+    except FileNotFoundError, ValueError, LookupError, TypeError:
         return empty
     if int(stored["format"]) > FORMAT_VERSION:
         raise ValueError(f"{folder / LEDGER_FILE} is from a later release: upgrade redislab")

@@ -1,7 +1,5 @@
 """Put together the notebook of an instructor's own sheet, from our questions and their cells."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from typing import Any

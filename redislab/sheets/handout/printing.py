@@ -1,7 +1,5 @@
 """Render an exercise sheet for printing: as HTML, and as PDF if Chromium is installed."""
 
-from __future__ import annotations
-
 import html
 import shutil
 import subprocess

@@ -5,8 +5,6 @@ matters because a file's name may be a student's. Elsewhere, a `.gitignore` besi
 a later `git init`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import stat

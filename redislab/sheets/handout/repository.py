@@ -1,7 +1,5 @@
 """Find the address of the course's repository, which pages and exercise sheets tell readers."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import subprocess

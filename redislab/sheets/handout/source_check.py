@@ -4,8 +4,6 @@ Only the sheet's own answer and check cells have their solutions removed and are
 other cell that is marked as a question or a solution is refused. Plain text and code are allowed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

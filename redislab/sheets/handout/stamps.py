@@ -5,8 +5,6 @@ depend on the course key, so a student can neither guess a solution from a check
 grading of the class with a stamp of their own.
 """
 
-from __future__ import annotations
-
 import hmac
 import json
 from dataclasses import replace

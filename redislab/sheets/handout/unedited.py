@@ -4,8 +4,6 @@ That is a sheet that was handed out before there were ledgers, was copied withou
 only opened and saved in Jupyter.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path
@@ -41,7 +39,7 @@ def is_unedited(path: Path, sheet: Sheet, *, name: str = "", solutions: bool = F
         if path.suffix == ".html":
             return _is_unedited_page(data.decode(), sheet, name, solutions)
         return _is_unedited_notebook(json.loads(data), sheet, solutions)
-    except (FileNotFoundError, ValueError, LookupError, TypeError, AttributeError):
+    except FileNotFoundError, ValueError, LookupError, TypeError, AttributeError:
         return False
 
 

@@ -1,7 +1,5 @@
 """Group an instructor's cells into questions, each under a numbered heading."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator, Sequence

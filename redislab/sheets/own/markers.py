@@ -1,7 +1,5 @@
 """Split a cell's text at nbgrader's markers into all of it, and what students may see."""
 
-from __future__ import annotations
-
 import re
 
 from redislab.sheets.handout.source_check import ANY_MARKER

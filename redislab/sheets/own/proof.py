@@ -1,7 +1,5 @@
 """Prove that an instructor's solutions pass their tests, and find each student's values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor

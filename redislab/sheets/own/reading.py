@@ -1,7 +1,5 @@
 """Read an instructor's notebook, and refuse what couldn't be handed out safely or graded."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ from a submission. An answer that a hidden test calls can see that test's input,
 error message of such a run may be shown to a student.
 """
 
-from __future__ import annotations
-
 import ast
 import math
 from collections.abc import Sequence

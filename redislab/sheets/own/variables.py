@@ -1,7 +1,5 @@
 """Follow the global names in an instructor's notebook: whose they are, and where they clash."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 import re

@@ -1,7 +1,5 @@
 """Tell a student's cells from the instructor's in a submitted sheet, and find their questions."""
 
-from __future__ import annotations
-
 import glob
 import re
 from collections.abc import Sequence

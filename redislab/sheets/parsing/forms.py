@@ -4,8 +4,6 @@ A form parses an answer as students write it ("7,3 s" is a number) and explains 
 an answer that it cannot parse. It does not decide whether the answer is correct.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import textwrap
@@ -120,7 +118,7 @@ class Number(Form):
             raise self._mismatch(_describe_type(answer))
         try:
             number = float(answer)
-        except (OverflowError, ValueError):
+        except OverflowError, ValueError:
             raise FormError(tr("this number is too large")) from None
         if not math.isfinite(number):
             raise FormError(tr("{number} is not a finite number", number=number))

@@ -1,7 +1,5 @@
 """Read a number that an exercise sheet's answer spells out: "twenty-one", "十二", "1万2千"."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 

@@ -4,8 +4,6 @@ The real programs refuse line numbers and most trailing comments, so the cleaned
 the points. If it would earn more, the grade is held.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from itertools import pairwise

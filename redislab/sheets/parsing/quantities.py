@@ -3,8 +3,6 @@
 Every word around the number has to be known, because an unknown one may change its value.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Literal
 

@@ -4,8 +4,6 @@
 countries. Such a reading never changes the points. If it would earn more, the grade is held.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -5,8 +5,6 @@ separators, encodings, the language of the headings, titles, totals and signatur
 package has the steps; this module combines them.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import dataclass, field, replace

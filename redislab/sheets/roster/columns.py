@@ -1,7 +1,5 @@
 """Choose the columns of a student roster that hold IDs, names and other identifiers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Recognize the headings of a student roster, in many languages, and find the row they are in."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Collection, Sequence

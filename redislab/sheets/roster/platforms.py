@@ -1,7 +1,5 @@
 """Recognize student rosters from an LMS (Canvas, Moodle, Blackboard), and their extra rows."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from enum import Enum

@@ -4,8 +4,6 @@ A row is skipped only if it has no plausible ID, because omitting a student is w
 an exercise sheet that nobody needs. The caller reports every skipped row.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 Every cell stays text, so student numbers keep their leading zeros.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import re

@@ -1,7 +1,5 @@
 """Read a student roster's .xlsx worksheets as rows of text, as a spreadsheet would show them."""
 
-from __future__ import annotations
-
 import io
 import re
 import warnings

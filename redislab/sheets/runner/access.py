@@ -4,8 +4,6 @@ An audit hook enforces it. That stops accidents and plain `open()` calls, but no
 the operating system by other means.
 """
 
-from __future__ import annotations
-
 import mimetypes
 import os
 import site

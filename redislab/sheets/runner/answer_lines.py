@@ -4,8 +4,6 @@
 question from one whose answer the grader can't find.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import warnings
@@ -80,7 +78,7 @@ def _is_python(line: str) -> bool:
     try:
         with warnings.catch_warnings(action="ignore"):
             ast.parse(line)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return False
     return True
 

@@ -12,8 +12,6 @@ Markdown and raw cells. If the recovered answers conflict, none counts.
 The choice never depends on which value is right, so giving several answers gains nothing.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -69,7 +67,7 @@ def render_answer(form: Form, answer: Any) -> str:
         return tr("an object of type {kind}", kind=answer.kind)
     try:
         return form.show(form.read(answer))[:2000]
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return str(answer)[:2000]
 
 

@@ -8,8 +8,6 @@ Line numbers are preserved, except after a cell magic that wraps Python and was 
 one-line `run_cell_magic` call: its body expands to several lines.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

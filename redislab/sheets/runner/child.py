@@ -8,8 +8,6 @@ The limits stop accidents and curious students. They do not stop a determined at
 out of Python: grade such notebooks in a container.
 """
 
-from __future__ import annotations
-
 import ast
 import gc
 import io

@@ -1,7 +1,5 @@
 """Keep a student's code from changing the names that an instructor's cells rely on."""
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager

@@ -5,7 +5,6 @@ grader cannot provide (a missing package, the output of a shell command) becomes
 which is harmless until a result depends on it.
 """
 
-from __future__ import annotations
 import __future__
 
 import ast

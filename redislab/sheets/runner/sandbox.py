@@ -5,8 +5,6 @@ other answers are still graded. The process stays alive while the answers are ju
 answers are functions that the grader has to call.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

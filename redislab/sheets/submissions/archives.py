@@ -4,8 +4,6 @@ A member of a zip file is extracted under a generated name, so its own name cann
 temporary folder. That folder is deleted before any notebook runs.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import struct

@@ -7,8 +7,6 @@ gets it only if the file name does not identify the sender. Nothing depends on f
 order.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Sequence

@@ -7,8 +7,6 @@ student,sheet,question,points,file,reason
 nobody,3,,,demo.ipynb,My own test         leaves a file out
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import re

@@ -1,7 +1,5 @@
 """Data classes for grading exercise sheets: grading tasks, scores, and issues to review."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Literal

@@ -5,8 +5,6 @@ differ. The code is what matters: the cell that creates the `Sheet` names the sh
 and answers are found by variable name, so cells can be in any order.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator
@@ -201,7 +199,7 @@ def _question(cell: dict[str, Any]) -> str:
     """Return the question that a cell's metadata say it answers, or ""."""
     try:
         return question_of(cell)
-    except (AttributeError, KeyError):
+    except AttributeError, KeyError:
         return ""
 
 

@@ -9,8 +9,6 @@
 imitate these patterns, so only the leftmost match in a path counts.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import unicodedata

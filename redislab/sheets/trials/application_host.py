@@ -8,8 +8,6 @@ A trial is a generator. It yields a `Batch` of requests, receives them when all 
 finally returns its verdict.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Coroutine, Generator, Sequence

@@ -4,8 +4,6 @@ Each first checks that the functions are a working cache. Then it tests some req
 weight. Plain cache-aside already meets some of them, so those count only together with another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial

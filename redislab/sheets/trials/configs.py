@@ -1,7 +1,5 @@
 """Convert the config files that students write in exercise sheets into directives for a lab."""
 
-from __future__ import annotations
-
 import re
 
 from redislab.i18n import tr

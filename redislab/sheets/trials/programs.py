@@ -1,7 +1,5 @@
 """Exercise sheet grading: a failover test and helpers for answers that are functions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -5,8 +5,6 @@ for a sentence that people read, or that a screen reader announces. Only the res
 numbers (`impacts.py`), because they no longer change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple

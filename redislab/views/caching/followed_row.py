@@ -1,7 +1,5 @@
 """Follow one row of an application: its value in the database, and its copy in the cache."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping, Sequence
 from typing import Any

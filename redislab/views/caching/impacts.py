@@ -1,7 +1,5 @@
 """Sum up what a step did to an application's requests, once the application has recovered."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import pairwise

@@ -4,8 +4,6 @@ The lock is built in, because a recording carries no code. It always runs in a s
 the lab polls the servers, so recording a frame changes nothing and a replay is exact.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import suppress

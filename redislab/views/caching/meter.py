@@ -1,7 +1,5 @@
 """Turn an application's requests and queries into the figures of a frame."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

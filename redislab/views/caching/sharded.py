@@ -4,8 +4,6 @@ Nothing fails over here. Requests for a dead cache's keys fail until the reader 
 from the application's list, and each change of the list sends some keys to caches that lack them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Self
 

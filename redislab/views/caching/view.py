@@ -39,8 +39,6 @@ class ScanView(ApplicationView):
 ```
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any, ClassVar, Self

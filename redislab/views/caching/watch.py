@@ -1,7 +1,5 @@
 """`ApplicationWatch`: the steps that a reader or a lesson can take, and the frames they lead to."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Callable, Mapping, Sequence

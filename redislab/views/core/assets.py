@@ -8,8 +8,6 @@ widget includes them in its state, and an HTML fragment embeds them compressed (
 a script element. `linker.js` turns the texts back into modules.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -5,8 +5,6 @@ The check is no action of the lab, and in `sim` it sends nothing, so a run is th
 without it. Someone else's servers are checked only on request, and that count is dated.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace

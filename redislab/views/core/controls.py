@@ -13,8 +13,6 @@ A control is identified by its initial label, which is unique within its view. L
 here, so that links and programs work in every language. Front ends receive their translations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Literal, TypeAlias, TypeGuard
 

@@ -1,7 +1,5 @@
 """The typed commands that delete or overwrite keys, as a cause of lost writes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, cast

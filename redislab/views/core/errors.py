@@ -6,8 +6,6 @@ be reached. Anything else is a bug in this package. The reader gets `UNEXPECTED_
 it, and the traceback goes to this module's logger.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 

@@ -5,8 +5,6 @@ has the words to show in `meta["event_texts"]`, as {field: {English: translation
 `static/event-text.js` reads too. What Redis or keepalived logged, such as `+sdown`, stays as it is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ An experiment may have run in real time, which no replay can repeat. So taking i
 runs the same experiment again, on a new simulated lab. `script.py` has the format.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from typing import Any, Self

@@ -4,8 +4,6 @@ GitHub and nbconvert strip scripts and most styles, so this is plain HTML. Each 
 may register its own renderer; a kind without one shows the scalars of its last frame.
 """
 
-from __future__ import annotations
-
 import html
 from collections.abc import Callable, Iterable, Sequence
 from importlib import import_module

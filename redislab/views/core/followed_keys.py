@@ -18,8 +18,6 @@ and `redis`, each key costs three commands per server, which count as reads of t
 attached lab is not asked, and its frames have no `followed`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeAlias
 

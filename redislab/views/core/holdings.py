@@ -9,8 +9,6 @@ In `sim` the keys come from the node's memory, which takes no lab time. In real 
 sampled with KEYS. Someone else's servers are never asked.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Sequence
 from itertools import compress

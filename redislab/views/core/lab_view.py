@@ -5,8 +5,6 @@ It joins the parts that they share: a watch (`watch.py`), the clock (`timed.py`)
 picks its controls in `rows`, from the rows and buttons here and from its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from threading import Event as Flag
 from threading import Thread

@@ -6,8 +6,6 @@ here. The limits reject at once what would obviously take too long. For everythi
 shows the replay's progress, and stops it if it stalls or the reader asks (`book/alive/run.mjs`).
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re
@@ -80,7 +78,7 @@ def check_run(run: Mapping[str, Any], time: float) -> None:
         raise
     except ValueError as error:
         raise LinkError(tr("The run is invalid: {problem}.", problem=f"{error!s:.300}")) from None
-    except (TypeError, LookupError, AttributeError):
+    except TypeError, LookupError, AttributeError:
         raise LinkError(
             tr("The run is invalid: a value is missing or has the wrong type.")
         ) from None

@@ -18,8 +18,6 @@ reader's changes, so `static/copy-link.js` adds this part. A link that needs non
 People store links, so a change needs a new version, and `Link.parse` has to read the old ones.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

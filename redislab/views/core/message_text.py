@@ -4,8 +4,6 @@ It understands RESP in both directions and the cluster bus. Passwords are redact
 IDs are replaced by node names or shortened. `traffic.py` decides which messages to keep.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple
@@ -114,7 +112,7 @@ def decode_bus(data: bytes, names: Mapping[str, str]) -> Decoded | None:
     try:
         message = bus.decode(data[:size])
         kind = bus.MessageType(message.kind)
-    except (bus.BusError, bus.InvalidMessageError, ValueError):
+    except bus.BusError, bus.InvalidMessageError, ValueError:
         return None
     category, label = _BUS_TYPES.get(kind, ("gossip", ""))
     words = [kind.name, message.about, tr("(epoch {epoch})", epoch=message.header.current_epoch)]

@@ -9,8 +9,6 @@ Times are seconds since the lab started, on the lab's own clock: virtual seconds
 in `live` and `redis`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace

@@ -3,8 +3,6 @@
 It imports no view, so a view's module is loaded only when something needs it.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import Any, Literal, NamedTuple
 

@@ -14,8 +14,6 @@ view has a lab, "lab" holds that lab's scenario (its recorded actions) up to the
 created.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from functools import wraps

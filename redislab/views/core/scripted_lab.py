@@ -1,7 +1,5 @@
 """The base class of the watches that record faults and commands in a script (`script.py`)."""
 
-from __future__ import annotations
-
 from redislab.labs.prompt.sessions import CliEntry
 from redislab.views.core.prompt import Prompt, send_command
 from redislab.views.core.script import Script, scripted

@@ -14,8 +14,6 @@ Fragments have no id, so the same view can appear twice on a page. The short scr
 each fragment mounts all fragments that are not mounted yet.
 """
 
-from __future__ import annotations
-
 import html
 import json
 import re

@@ -1,7 +1,5 @@
 """The commands that a prompt suggests: which ones apply now, and which have done their job."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeAlias
 

@@ -1,7 +1,5 @@
 """Plain tables of results: HTML in a notebook, aligned text in a terminal."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass, is_dataclass

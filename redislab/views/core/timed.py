@@ -7,8 +7,6 @@ the kernel can keep up. Between two steps the kernel handles its other work, cel
 The drawing also holds its requests back while a caption is being read (`static/player.js`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Protocol
 

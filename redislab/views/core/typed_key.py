@@ -4,8 +4,6 @@ Both come from the prompt's transcript, which a replay rebuilds, so a fork or a 
 same key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 It does both through the lab's methods, so it works in every world, and without a view.
 """
 
-from __future__ import annotations
-
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable

@@ -4,8 +4,6 @@ An *episode* begins with a fault, a heal, a restart, a change of roles, a failed
 It ends with a verdict, once the lab has settled and writes succeed again. `audit.py` observes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import groupby

@@ -6,8 +6,6 @@ plotly.js, in the colors of the reader's theme, so neither loads anything from o
 and backgrounds are legible in both light and dark themes.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Iterable, Mapping, Sequence

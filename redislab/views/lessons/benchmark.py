@@ -8,8 +8,6 @@ Latencies are in milliseconds. The histogram on a page has ten buckets per power
 source histogram is too fine for a screen.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

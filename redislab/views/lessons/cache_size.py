@@ -4,8 +4,6 @@ The drawing sends a file or pasted text as {"type": "trace", "name", "data" (bas
 "size"}, in one or more parts. A recording holds the curve, but never the trace.
 """
 
-from __future__ import annotations
-
 import base64
 import io
 import sys

@@ -3,8 +3,6 @@
 Each change runs its remedy on a new simulated Redis, which starts with all four pages cached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, TypeAlias
 

@@ -5,8 +5,6 @@ The JavaScript computes a deployment plan for each mode from the rules in
 values are sent back and the result is available as `view.choice`.
 """
 
-from __future__ import annotations
-
 import html
 import math
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 Each action is one frame of a sequence diagram, which `static/kind-sequence.js` draws.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any

@@ -6,8 +6,6 @@ the latest writes have got. It uses `redislab.experiments.durability` in `sim`, 
 be inspected. The prompt talks to the server as it was restarted after the crash.
 """
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import Any, Self
 

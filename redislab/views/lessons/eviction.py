@@ -6,8 +6,6 @@ server for its keys and its settings, so it also shows what the reader did at th
 application counts its reads of each key, which says how many keys a share of the reads needs.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, deque
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The captions of the book's first lab, which assume that the reader has never seen Sentinel."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

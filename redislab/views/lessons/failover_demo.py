@@ -7,8 +7,6 @@ every acknowledged write on the new master. Lesson 3.2 shows the same picture wi
 terms and log events (`SentinelView`).
 """
 
-from __future__ import annotations
-
 import html
 from collections.abc import Callable, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The sequence diagram of one run of lesson 7.2's flash sale."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from itertools import cycle
 from typing import Any

@@ -7,8 +7,6 @@ and whether it is suspected (`fail?`) or marked as failed (`fail`). Frames do no
 source, so the CLUSTER NODES replies of real nodes can be drawn the same way.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from math import isinf

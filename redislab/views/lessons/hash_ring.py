@@ -6,8 +6,6 @@ of the drawn keys moved. For comparison, the same keys are also placed by their 
 number of nodes, in the order in which the nodes are listed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -5,8 +5,6 @@ ops prompt too, so the incident's name, its seed and the commands are the whole 
 Only the debrief names the cause, and it enters the recording when the game has ended.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from collections.abc import Mapping

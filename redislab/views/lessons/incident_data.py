@@ -4,8 +4,6 @@ The dashboard is the same for every incident, and is computed from the monitorin
 So neither its choice of charts nor a frame can give the cause away.
 """
 
-from __future__ import annotations
-
 import html
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict

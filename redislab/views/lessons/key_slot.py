@@ -3,8 +3,6 @@
 `static/kind-keyslot.js` computes the slot, so the figure needs no Python in the browser.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

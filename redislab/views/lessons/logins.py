@@ -4,8 +4,6 @@
 `masterauth`, later drops its connection, and records the answers along the way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

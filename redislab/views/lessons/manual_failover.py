@@ -5,8 +5,6 @@ typing commands at the prompt. In `live` and `redis` the clock is real time. In 
 player gains nothing during an incident: the next step is charged the time that the reader took.
 """
 
-from __future__ import annotations
-
 import html
 import time
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """The commands that a manual failover needs next, for the prompt's suggestions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

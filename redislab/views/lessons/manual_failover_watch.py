@@ -8,8 +8,6 @@ Replication offsets and link states are updated only when the operator reads INF
 at the prompt.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial

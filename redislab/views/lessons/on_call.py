@@ -5,8 +5,6 @@ that the reader sees during the game and the picture that explains it. `static/k
 shows the captions only once the recording has a debrief.
 """
 
-from __future__ import annotations
-
 import html
 import json
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The debrief of an on-call game: what each change did, and which real incident it resembles."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter

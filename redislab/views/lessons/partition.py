@@ -6,8 +6,6 @@ the network, and heals it. `partition_rules.py` derives the expected answers, an
 answered. A recording replays every partition that was tried, and collects the answers itself.
 """
 
-from __future__ import annotations
-
 import html
 import json
 import math

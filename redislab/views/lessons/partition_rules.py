@@ -1,7 +1,5 @@
 """Derive the outcome of a network partition from the hosts on each side, without running a lab."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from redislab.i18n import tr_noop

@@ -4,8 +4,6 @@ The outcome comes from the lab: SENTINEL CKQUORUM on each side, the failover eve
 still got OK at the end of the cut, and which of their writes are missing after healing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
 from itertools import combinations

@@ -3,8 +3,6 @@
 `measure_load` runs a load on a new simulated server, and `RatesView` shows one run per step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from typing import Any

@@ -5,8 +5,6 @@ results as they arrive, and keeps all runs in sequence. The predicted share is s
 measured one.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Self
 

@@ -4,8 +4,6 @@
 step has one frame. Going back repeats the earlier steps on a new lab.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any

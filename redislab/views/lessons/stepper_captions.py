@@ -1,7 +1,5 @@
 """The stepper's captions: what a call did, and whether the cache is right."""
 
-from __future__ import annotations
-
 from redislab.caching.invalidation import LEASE_PREFIX
 from redislab.caching.requests import Step
 from redislab.caching.stepper import Cached

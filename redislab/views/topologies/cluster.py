@@ -8,8 +8,6 @@ masters, each with its replicas, and in `sim` the messages between them. `Cluste
 notebook, with buttons.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace

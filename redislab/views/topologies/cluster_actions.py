@@ -4,8 +4,6 @@ They kill a master, find a key, and continue a rolling restart. These functions 
 that the frame can also say which of the buttons would be refused.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping

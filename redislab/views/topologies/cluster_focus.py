@@ -4,8 +4,6 @@ It is the one in which something last happened: a node went down, came back or c
 a link was cut.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ reader sees it and its output. These functions read a frame, and return what to 
 refusal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import chain
 from typing import Any, Literal

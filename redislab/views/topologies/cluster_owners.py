@@ -4,8 +4,6 @@ A master that is down can't speak for itself, but it keeps its slots and counts 
 until a replica replaces it. So its claim is read from the nodes that still answer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

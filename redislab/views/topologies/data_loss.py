@@ -4,8 +4,6 @@ The clients of the server and replication views keep no list of their writes, so
 the masters' key counts. It reads only a frame's INFO, because a query would change a simulation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The rows of the fallback tables that list a frame's nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from redislab.i18n import trc

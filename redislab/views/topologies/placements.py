@@ -1,7 +1,5 @@
 """For each topology, whether its roles are settled, and then which master has which key."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import cache
 

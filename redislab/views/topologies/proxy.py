@@ -7,8 +7,6 @@ and, in `sim`, requests on their way. Below, one time axis shows the faults, the
 clients' results. `ProxyView` shows it in a notebook, with buttons.
 """
 
-from __future__ import annotations
-
 import html
 from collections import Counter, deque
 from collections.abc import Iterable, Mapping, Sequence

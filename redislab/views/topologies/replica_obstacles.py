@@ -3,8 +3,6 @@
 Nothing here queries a server, because extra queries would change a simulation.
 """
 
-from __future__ import annotations
-
 import re
 
 from redislab.labs.cluster.lab import ClusterLab

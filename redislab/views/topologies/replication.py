@@ -8,8 +8,6 @@ the same buttons. The values come from the replication section of INFO.
 A node that does not answer is shown with its last reported state.
 """
 
-from __future__ import annotations
-
 import html
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict, dataclass, replace

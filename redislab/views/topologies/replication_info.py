@@ -3,8 +3,6 @@
 A query would take lab time, and so change the run. Labs in real time have none of these fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

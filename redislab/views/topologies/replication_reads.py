@@ -1,7 +1,5 @@
 """`ReadLoad`: clients that read at a steady rate, and each server's count of its requests."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any

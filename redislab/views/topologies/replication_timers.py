@@ -1,7 +1,5 @@
 """Work out how long each replica has been waiting for its master, for the draining timers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from redislab.labs.internals import Internals

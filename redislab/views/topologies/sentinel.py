@@ -9,8 +9,6 @@ outcomes of the clients' writes. `SentinelView` shows it in a notebook, with but
 A node that does not answer is shown with its last reported state.
 """
 
-from __future__ import annotations
-
 import html
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace

@@ -1,7 +1,5 @@
 """The controls that add and remove nodes and change settings, in the Sentinel and stack views."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The controls that restart containers and slow down their DNS, in the Sentinel view."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -5,8 +5,6 @@ that the leader can promote. The views of a Sentinel lab say which of these is m
 otherwise a reader would wait for a failover that never comes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from redislab.i18n import join_list, join_sentences, tr, tr_noop, trn

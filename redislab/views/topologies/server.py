@@ -7,8 +7,6 @@ buttons' actions, all through the lab, so it works in every world and against an
 Field names are those of the INFO command (sections clients, memory, stats and keyspace).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, Self, cast

@@ -3,8 +3,6 @@
 The playground's form (`book/tools/generated/playground.py`) offers the same values for a new lab.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial

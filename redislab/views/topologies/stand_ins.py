@@ -1,7 +1,5 @@
 """Move a suggested command from a node that is down to one that has its role now."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

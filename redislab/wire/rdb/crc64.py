@@ -14,8 +14,6 @@ finishes. This runs at about 300 MB/s, against 15 MB/s for the table alone.
 The checksum is reflected: bit 0 of a block, read as a little-endian integer, is its highest term.
 """
 
-from __future__ import annotations
-
 from functools import cache, reduce
 from operator import getitem, xor
 

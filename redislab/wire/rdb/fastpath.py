@@ -6,8 +6,6 @@ plain strings, the most common case. It stops at anything else, including corrup
 that to the parser in `reader.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from struct import Struct
 from struct import error as StructError  # noqa: N812 - it is a class
@@ -106,6 +104,6 @@ def read_keys(
                 expires_ms = None
             values[key] = value
             at = end
-    except (IndexError, StructError, NeedData, RdbError):
+    except IndexError, StructError, NeedData, RdbError:
         pass
     return values, expires, at

@@ -5,8 +5,6 @@ Redis logs it, with the `rdb.c` line number that both Redis and our nodes log. `
 the full log output.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import NamedTuple
 

@@ -10,8 +10,6 @@ it needs data, waits and runs it again. These functions should therefore read li
 take many steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from typing import TypeVar
 

@@ -4,8 +4,6 @@ A library is stored as its source, which starts with `#!engine name=...`. The 7.
 stored the engine and name separately; such a library is converted to the final form.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TypeVar
 

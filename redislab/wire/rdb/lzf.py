@@ -10,8 +10,6 @@ An instruction yields about seven bytes and takes Python 0.2 microseconds, so th
 slower still, at 0.1 microseconds per byte or more, so it is done in C or not at all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 _MAX_EXPANSION = 88  # a three-byte instruction yields at most 264 bytes

@@ -1,7 +1,5 @@
 """Read the AUX fields of an RDB file, such as its replication offset, without loading its keys."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from redislab.wire.rdb.faults import RdbError

@@ -18,8 +18,6 @@ There are two ways to read. `BUFFERED_PARSERS` has plain functions for small val
 completely buffered, which is the common and fast case. `read_object` waits for missing data.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import partial

@@ -3,8 +3,6 @@
 Files are written in the 7.0 format. Files from Redis 7.2 to 8 and Valkey 8 and 9 can also be read.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 VERSION = 10  # the version that is written

@@ -6,8 +6,6 @@ as Redis does with `sanitize-dump-payload yes` (`src/listpack.c`, `ziplist.c`, `
 digits. `packing.py` has the encoders.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from struct import Struct, error, unpack_from
 
@@ -52,7 +50,7 @@ def listpack(data: bytes) -> list[bytes] | None:
             else:
                 element, at = listpack_element(data, at)
                 add(element)
-    except (IndexError, CorruptElementError):
+    except IndexError, CorruptElementError:
         return None
     if at != size - 1 or (count != COUNT_UNKNOWN and count != len(found)):
         return None
@@ -152,7 +150,7 @@ def ziplist(data: bytes) -> list[bytes] | None:
             element, at = _ziplist_element(data, at)
             previous_length = at - last
             found.append(element)
-    except (IndexError, error, CorruptElementError):
+    except IndexError, error, CorruptElementError:
         return None
     if at != size - 1 or (last and last != tail):
         return None
@@ -221,7 +219,7 @@ def zipmap(data: bytes) -> list[bytes] | None:
                 if at >= size:
                     return None
             at += unused
-    except (IndexError, error):
+    except IndexError, error:
         return None
     pairs = len(found) // 2
     if at != size - 1 or not pairs or (data[0] < _BIG_LENGTH and data[0] != pairs):

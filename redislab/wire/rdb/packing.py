@@ -6,8 +6,6 @@ intset. In Redis, the split of a list into nodes depends on how the elements wer
 as if all had been pushed at the tail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from struct import pack
 

@@ -4,8 +4,6 @@ A payload is an RDB-encoded value, or function libraries, followed by a footer: 
 two bytes and the checksum of everything before it in eight, both little-endian.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from struct import Struct
 from typing import Any, TypeVar

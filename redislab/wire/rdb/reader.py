@@ -6,8 +6,6 @@ file nor its data is held in memory twice. To limit how long one `RdbReader.feed
 it a smaller chunk.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, Protocol
 

@@ -4,8 +4,6 @@ On most errors a server logs the problem, runs its checker on the file, which re
 output, and exits. `checker_report` produces the same report.
 """
 
-from __future__ import annotations
-
 from redislab.wire.cnumbers import strtoll
 from redislab.wire.rdb.faults import ExitMode, RdbError, log_text
 from redislab.wire.rdb.opcodes import Type

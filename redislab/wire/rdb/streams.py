@@ -20,8 +20,6 @@ consumer's last active time, and type 26 the producer messages already added (`X
 with such entries is rejected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from struct import Struct
@@ -214,7 +212,7 @@ def _read_node(master: Id, elements: list[bytes]) -> NodeData | None:
             at += 1
             node.last = entry
             (node.deleted if flags & _FLAG_DELETED else node.entries).append((entry, words))
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         return None
     return node if len(node.entries) == present and len(node.deleted) == deleted else None
 

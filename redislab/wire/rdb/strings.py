@@ -6,8 +6,6 @@ LZF-compressed string. The readers return a value and its end position, as descr
 Follows Redis 7.0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import lru_cache
 from itertools import pairwise

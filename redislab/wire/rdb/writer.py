@@ -7,8 +7,6 @@ value can be written incrementally. `in_chunks` joins the pieces and ends the fi
 checksum. An empty piece means that work was done without producing output yet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import islice
 from struct import Struct

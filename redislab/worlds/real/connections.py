@@ -3,8 +3,6 @@
 The routes are defined in `routes.py`.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Read and wipe the data files of a possibly running server in the `live` and `redis` worlds."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Collection

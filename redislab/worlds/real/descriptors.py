@@ -5,8 +5,6 @@ relay and a node. An event loop that can't accept a connection stalls or resets 
 does on purpose. So each hop first checks that the remaining ones have room.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import logging

@@ -10,8 +10,6 @@ full disk in these ways:
 - It notices the node's own writes and deletions up to half a second late.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Collection

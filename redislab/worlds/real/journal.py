@@ -1,7 +1,5 @@
 """The log of a lab's events in the `live` and `redis` worlds."""
 
-from __future__ import annotations
-
 import json
 import time
 from dataclasses import asdict

@@ -5,8 +5,6 @@ nutcracker writes "[2026-11-23 09:00:00.123] ...", both in local time. Month nam
 English, so the locale-dependent `strptime` cannot parse them.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 

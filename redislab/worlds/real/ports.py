@@ -10,8 +10,6 @@ ports are divided into blocks, and each process uses its own blocks. It claims a
 socket to the block's first port, which the kernel releases however the process ends.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

@@ -5,8 +5,6 @@ that can take long enough for Sentinel to enter TILT mode or to replace a health
 `tests/worlds/test_imports.py` finds the modules that are missing here.
 """
 
-from __future__ import annotations
-
 import contextlib
 from importlib import import_module
 from importlib.resources import files

@@ -4,8 +4,6 @@ When that process stalls, as under a debugger or on a busy machine, all nodes st
 Sentinel would enter TILT, or find its master overdue, although nobody has injected a fault.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from redislab.worlds.time_travel import true_time

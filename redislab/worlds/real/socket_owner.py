@@ -5,8 +5,6 @@ On Linux, this queries netlink (sock_diag, `linux/inet_diag.h`) for the one sock
 file is the fallback. Other systems need psutil, which is a dependency on macOS for this reason.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import socket

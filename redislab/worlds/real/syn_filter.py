@@ -6,8 +6,6 @@ which they don't send. Linux then drops their SYNs without an answer, and counts
 privileges, and leaves open connections alone. On other systems, a filter does nothing.
 """
 
-from __future__ import annotations
-
 import socket
 import struct
 import sys
@@ -75,7 +73,7 @@ def can_drop_handshakes() -> bool:
             _require_signature(listener, EVERYONE, is_required=True)
             client.settimeout(_PROBE_SECONDS)
             return client.connect_ex(listener.getsockname()) != 0 and _read_drops(listener) > 0
-        except (OSError, struct.error):
+        except OSError, struct.error:
             return False
 
 

@@ -3,8 +3,6 @@
 asyncio's own TLS has to know in advance, but a node's relay takes clients with and without it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from contextlib import suppress
@@ -33,7 +31,7 @@ class TlsSession:
         try:
             while part := self._tls.read(_READ_BYTES):  # which also performs the handshake
                 parts.append(part)
-        except (ssl.SSLWantReadError, ssl.SSLZeroReturnError):
+        except ssl.SSLWantReadError, ssl.SSLZeroReturnError:
             pass
         except ssl.SSLError:
             has_failed = True

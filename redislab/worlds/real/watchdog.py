@@ -11,8 +11,6 @@ select on a pipe, so it relies on EOF only.
     d /tmp/x      register a directory to remove
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import select

@@ -5,8 +5,6 @@ removes the directory. The directory and the watchdog are created lazily, for th
 configuration file. The path is chosen earlier, because a node's `dir` setting depends on it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

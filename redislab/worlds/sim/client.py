@@ -12,8 +12,6 @@ Python serializer and parser, so that a run's messages do not depend on what is 
 above the connection level, such as for a lock, are in `blocking.py`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import math

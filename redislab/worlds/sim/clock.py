@@ -1,7 +1,5 @@
 """The simulation's virtual time, as the user's own code sees it inside `lab.clock()`."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -5,8 +5,6 @@ part of a run. So the message uses Linux's number and text, while `errno`, which
 has the platform's value.
 """
 
-from __future__ import annotations
-
 import errno
 from typing import TypeVar
 

@@ -5,8 +5,6 @@ The probabilities in `NetworkSettings` therefore cause delays and resets, never 
 The constants are Linux's TCP retransmission and connect timeouts (see `flow.py` and `dial.py`).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 
 # Linux's minimum and maximum retransmission timeouts, and when TCP drops the connection

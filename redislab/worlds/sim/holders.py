@@ -1,7 +1,5 @@
 """Find out whether a thread holds a simulation or one of its clients, and so may use it later."""
 
-from __future__ import annotations
-
 import sys
 import weakref
 from collections import deque

@@ -6,8 +6,6 @@ only prints the exception and continues. So the first interrupt stops the run af
 event, and only a second one raises immediately.
 """
 
-from __future__ import annotations
-
 # Each client command is a separate run, and would be 10% slower with the enum conversions of
 # `signal`. This is the C module behind it.
 import _signal  # type: ignore[import-not-found]

@@ -8,8 +8,6 @@ for byte. A message is one segment of a connection: the data of one `write()`, s
 the receiver's window or `SEGMENT_BYTES_MAX` (see `flow.py`).
 """
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Callable, Iterator

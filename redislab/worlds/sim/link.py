@@ -1,7 +1,5 @@
 """A one-way link between two simulated hosts, which applies cuts, delays and random faults."""
 
-from __future__ import annotations
-
 from random import Random
 
 from redislab.worlds.sim.faults import RETRANSMISSION_SECONDS_MIN, NetworkSettings

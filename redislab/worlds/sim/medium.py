@@ -6,8 +6,6 @@ a sync, or through the kernel's writeback of old data. After a power failure, on
 remains, plus some prefix of the pending changes.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable

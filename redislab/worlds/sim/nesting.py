@@ -4,8 +4,6 @@ A `lab.after` action runs on top of whichever call is waiting, and that call can
 action has. This does no harm until the wait underneath is over while the action keeps waiting.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

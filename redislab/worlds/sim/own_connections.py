@@ -5,8 +5,6 @@ refused too: it means the node inside the simulation, but may be the developer's
 `blocking.py` installs these wrappers together with its own, for as long as a simulation is open.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """Errors for code that a simulation can't run correctly, which a fallback must not hide."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager

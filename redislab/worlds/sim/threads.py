@@ -4,8 +4,6 @@ Inside `lab.clock()`, they are refused, and so is a thread whose call overlaps a
 they may take turns, until one of them has missed virtual time or the lab has missed real time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Tests of the cluster client's redirect counters and slot map."""
 
-from __future__ import annotations
-
 import asyncio
 from unittest.mock import AsyncMock
 

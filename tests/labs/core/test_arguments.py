@@ -1,7 +1,5 @@
 """Mistakes in lab arguments are reported by the type checker and by the lab itself."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

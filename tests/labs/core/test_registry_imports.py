@@ -1,7 +1,5 @@
 """A lab can be created while another thread imports IPython, as happens in the book build."""
 
-from __future__ import annotations
-
 import sys
 from types import ModuleType
 

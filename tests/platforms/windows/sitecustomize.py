@@ -10,8 +10,6 @@ selecting on a pipe, and treating a socket as a file.
 # This module wraps the `os` functions, so it calls them instead of their pathlib equivalents.
 # ruff: noqa: PTH112, PTH115, PTH208
 
-from __future__ import annotations
-
 import asyncio
 import asyncio.selector_events
 import builtins

@@ -4,8 +4,6 @@ The test chooses the handler, a `Behavior`. Those defined here reply with OK or 
 never reply, close the connection after replying, or reset it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

@@ -1,7 +1,5 @@
 """Invalid nutcracker.yml files by name, one for each kind of error."""
 
-from __future__ import annotations
-
 VALID_CONFIG = """\
 alpha:
   listen: 127.0.0.1:22121

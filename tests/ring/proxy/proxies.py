@@ -4,8 +4,6 @@ Our proxy runs on the test's own event loop. Clients send and receive raw bytes,
 stands between a test and the wire.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

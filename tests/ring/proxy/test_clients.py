@@ -1,7 +1,5 @@
 """Tests of the proxy's client side: slow or closing clients, request parsing, limits and stats."""
 
-from __future__ import annotations
-
 import asyncio
 import tracemalloc
 from random import Random

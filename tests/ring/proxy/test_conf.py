@@ -1,7 +1,5 @@
 """Tests that the proxy accepts or rejects config files like nutcracker, with the same messages."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the proxy's server connections: races within one loop iteration, and cleanup."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the state machine by which the proxy ejects a failing server from its pool."""
 
-from __future__ import annotations
-
 from redislab.ring.proxy.ejection import TRANSITIONS, Action, Event, Health, State
 
 

@@ -4,8 +4,6 @@ Also covers multi-key requests that are split across servers, AUTH and SELECT on
 and ejection. Tests that run both our proxy and real nutcracker expect the same replies from both.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

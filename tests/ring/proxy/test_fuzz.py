@@ -4,8 +4,6 @@ A request that is split in the wrong place shifts every reply on a connection th
 share, so the fast parsers are checked byte for byte against the strict one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from random import Random

@@ -1,7 +1,5 @@
 """Tests that clients get the same replies from our proxy and nutcracker, with real Redis."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Tests of `redislab proxy` against real nutcracker: options, exit codes, signals and stats."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Tests that reloading the proxy's configuration is atomic and keeps clients connected."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

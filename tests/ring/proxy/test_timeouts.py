@@ -4,8 +4,6 @@ A proxy that was busy or paused must read the replies waiting in its sockets bef
 timeout. Otherwise it would eject healthy servers because of its own delay.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import threading

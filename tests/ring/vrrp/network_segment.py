@@ -4,8 +4,6 @@ All namespaces are created and removed here: one for a switch that captures the 
 each keepalived host.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Tests for a lab widget's output in a terminal, in a notebook, and without widget packages."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Hand-built RDB data: encodings that current Redis no longer writes, and arbitrary files."""
 
-from __future__ import annotations
-
 from struct import pack
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`--cluster info` and `check`, and the steps of the check that other subcommands begin with."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -8,8 +8,6 @@ Unlike in redis-cli, a slot changes its owner only after its keys have moved, be
 hears that it has lost a slot deletes its keys of that slot.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

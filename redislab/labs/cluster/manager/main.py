@@ -1,7 +1,5 @@
 """Run a `redis-cli --cluster` command line against a lab's nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 from redislab.labs.cluster.manager import check, fix, membership, moves

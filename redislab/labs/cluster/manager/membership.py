@@ -1,7 +1,5 @@
 """`--cluster create`, `add-node` and `del-node`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from itertools import cycle

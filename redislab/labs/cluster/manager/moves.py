@@ -1,7 +1,5 @@
 """`--cluster reshard` and `rebalance`."""
 
-from __future__ import annotations
-
 import math
 import struct
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ A connection is only ever made from a `NodeHandle` of the lab. An address that t
 that a node reports, is looked up among those handles.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field

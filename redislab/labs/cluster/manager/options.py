@@ -1,7 +1,5 @@
 """Parse the command line of `redis-cli --cluster`."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import deque

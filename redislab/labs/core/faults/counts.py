@@ -1,7 +1,5 @@
 """What a fault has done to the clients, as plain functions over a world's meter."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 It imports no server, because pytest reads it when it loads the plugin.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal

@@ -3,8 +3,6 @@
 The notation is described in `redislab/server/command_specs/loader.py`.
 """
 
-from __future__ import annotations
-
 # (command group, spec text) pairs, which `loader.load` parses into command specs.
 TABLES = (
     (

@@ -3,8 +3,6 @@
 The notation is described in `redislab/server/command_specs/loader.py`.
 """
 
-from __future__ import annotations
-
 # The server commands that a Sentinel also has, including all their subcommands.
 SHARED_COMMANDS = (
     "acl",
