@@ -91,7 +91,7 @@ class Cells:
             return False
         try:
             read = name_usage(ast.parse(to_python(source))).read
-        except (SyntaxError, RecursionError):
+        except SyntaxError, RecursionError:
             return True
         names = self.names if self._saved_names is None else self._saved_names
         values = [names[name] for name in read if name in names]

@@ -159,7 +159,7 @@ def _unusable_reason(requirement: Requirement) -> str:
         done = subprocess.run(
             [node, "--version"], capture_output=True, text=True, check=False, timeout=60
         )
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return f"{node} does not run"
     found = re.match(r"v(\d+)\.(\d+)\S*", done.stdout)
     if found is None:

@@ -28,7 +28,7 @@ def optimized_python(folder: Path, search_path: list[str], configure_options: st
     try:
         # Debian packages these two modules separately.
         subprocess.run([python, "-c", "import venv, ensurepip"], capture_output=True, check=True)
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return None
     return python
 

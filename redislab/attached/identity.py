@@ -75,7 +75,7 @@ class ServerFingerprint:
         )
 
 
-def verification(node: Node) -> Generator[tuple[str, ...], str, None]:
+def verification(node: Node) -> Generator[tuple[str, ...], str]:
     """Yield the commands that verify an authenticated connection, and receive each reply's text.
 
     Raises:

@@ -85,7 +85,7 @@ class Baseline:
         """Whether no node suspects another. A stall of the relays makes real servers do that."""
         try:
             return self._sentinel_states() == self._sentinels and not self._has_suspects()
-        except (redis.RedisError, RuntimeError):
+        except redis.RedisError, RuntimeError:
             return False
 
     def restore(self) -> bool:
@@ -112,7 +112,7 @@ class Baseline:
                 if used[name] & _SAVE or report["saved_at"] != self._saved_at[name]:
                     # Or a crash would bring the keys back.
                     _, self._saved_at[name] = self._send(name, ("SAVE",), ("LASTSAVE",))
-        except (redis.RedisError, RuntimeError, TimeoutError):
+        except redis.RedisError, RuntimeError, TimeoutError:
             return False
         self._world.close_clients(keep=[self._roles.client(name) for name in self._nodes])
         self._faults_seen = len(self._lab.faults.history)

@@ -226,7 +226,7 @@ class Deployment:
                 for name in self.lab.roles.servers():
                     for kind in ("normal", "pubsub"):
                         self.lab.roles.send(name, "CLIENT", "KILL", "TYPE", kind)
-            except (redis.RedisError, TimeoutError, RuntimeError):
+            except redis.RedisError, TimeoutError, RuntimeError:
                 return False
         return self._baseline.restore()
 

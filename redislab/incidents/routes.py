@@ -103,7 +103,7 @@ class _DnsRoute:
             self._current = self._clients[self._resolve()]
         try:
             return await self._current.execute_command(command, key, *args)
-        except (redis.ConnectionError, redis.TimeoutError):
+        except redis.ConnectionError, redis.TimeoutError:
             await self.close()
             raise
 

@@ -107,7 +107,7 @@ def _may_assert(function: object, depth: int = _CALL_DEPTH_MAX) -> bool:
         source = "" if code.co_name == "<lambda>" else dedent(inspect.getsource(code))
         if any(isinstance(each, ast.Assert | ast.Raise) for each in ast.walk(ast.parse(source))):
             return True
-    except (OSError, SyntaxError, ValueError):
+    except OSError, SyntaxError, ValueError:
         return True
     values = [*variables.nonlocals.values(), *variables.globals.values()]
     members = [inspect.getattr_static(x, name, None) for x in values for name in code.co_names]

@@ -181,7 +181,7 @@ async def _transfer(
         except ConnectionRefusedError:
             # Redis only notices this when it writes.
             return Outcome((), _IO_ERROR.format("writing to target instance"))
-        except (OSError, TimeoutError, ValueError):  # ValueError: a malformed hostname
+        except OSError, TimeoutError, ValueError:  # ValueError: a malformed hostname
             return Outcome((), _IO_ERROR.format("connecting to the client"))
         preamble = []
         if migration.credentials:

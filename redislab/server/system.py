@@ -57,7 +57,7 @@ def rss() -> int:
     try:
         with open("/proc/self/statm", "rb") as file:  # noqa: PTH123 - read ten times a second
             return int(file.read().split()[1]) * _PAGE_BYTES
-    except (OSError, IndexError):
+    except OSError, IndexError:
         pass
     try:
         import psutil
@@ -227,7 +227,7 @@ def _raise_open_files(required: int) -> str:
     soft, hard = resource.getrlimit(kind)
     try:
         resource.setrlimit(kind, (required, max(required, hard) if hard >= 0 else hard))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         with contextlib.suppress(OSError, ValueError):
             resource.setrlimit(kind, (max(soft, hard), hard))
         return os.strerror(errno.EPERM)
@@ -237,7 +237,7 @@ def _raise_open_files(required: int) -> str:
 def _total_memory() -> int:
     try:
         return os.sysconf("SC_PHYS_PAGES") * _PAGE_BYTES
-    except (AttributeError, ValueError, OSError):
+    except AttributeError, ValueError, OSError:
         pass
     try:
         import psutil

@@ -108,7 +108,7 @@ class JupyterLab:
                     w in command for w in words
                 ):
                     found.append(command)
-            except (psutil.NoSuchProcess, psutil.AccessDenied, psutil.ZombieProcess):
+            except psutil.NoSuchProcess, psutil.AccessDenied, psutil.ZombieProcess:
                 continue
         return found
 

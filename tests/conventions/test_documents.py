@@ -75,7 +75,7 @@ def lab_attributes():
 def resolves(dotted):
     try:
         pkgutil.resolve_name(dotted)
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return False
     return True
 

@@ -20,7 +20,7 @@ DATASET = {f"key:{number}": "x" * 30 for number in range(500)}
 def has_key_count(lab, replica, keys):
     try:
         return lab.client(replica).dbsize() == keys
-    except (redis.BusyLoadingError, redis.TimeoutError):
+    except redis.BusyLoadingError, redis.TimeoutError:
         return False
 
 

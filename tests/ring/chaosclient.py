@@ -82,7 +82,7 @@ class Client(asyncio.Protocol):
                 try:
                     async with asyncio.timeout(2):
                         await loop.create_connection(lambda: self, handle.host, handle.port)
-                except (OSError, TimeoutError):
+                except OSError, TimeoutError:
                     continue
             batch = [self._random_request() for _ in range(random.choice(BURST_SIZES))]
             data = b"".join(bulks(each.words) for each in batch)

@@ -115,7 +115,7 @@ def last_run(root: Path, name: str, world: str) -> Run | None:
     try:
         fields = json.loads(target.with_suffix(".json").read_text(encoding="utf-8"))
         run = Run(**fields)
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return None
     return run if run.format == CACHE_FORMAT and target.exists() else None
 

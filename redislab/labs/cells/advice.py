@@ -309,7 +309,7 @@ class _Adviser:
         try:
             with warnings.catch_warnings(action="ignore"):  # running the cell shows them
                 return name_usage(ast.parse(self._shell.transform_cell(source)))
-        except (SyntaxError, RecursionError):
+        except SyntaxError, RecursionError:
             return NameUsage()
 
     def _reads(self, usage: NameUsage) -> frozenset[str]:

@@ -32,7 +32,7 @@ class Request(NamedTuple):
     words: tuple[Any, ...]
 
 
-Steps = Generator[Request, Any, None]
+Steps = Generator[Request, Any]
 
 
 @dataclass(frozen=True, slots=True)

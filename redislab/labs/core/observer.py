@@ -92,7 +92,7 @@ class Observer:
             pipeline.get(key)
         try:
             return cast("list[str | None]", pipeline.execute())
-        except (redis.RedisError, UnicodeDecodeError):
+        except redis.RedisError, UnicodeDecodeError:
             return None
 
     def stored_keys(self, name: str, keys: Sequence[str]) -> list[StoredKey | None]:

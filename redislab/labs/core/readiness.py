@@ -35,7 +35,7 @@ def wait_until_ready(
             on_poll(now)
         try:
             return lab._is_ready(now) and (is_simulated or lab._passes_probes(streams))
-        except (redis.ConnectionError, redis.TimeoutError):
+        except redis.ConnectionError, redis.TimeoutError:
             return False
 
     every = lab._ready_poll_seconds if is_simulated else POLL_SECONDS

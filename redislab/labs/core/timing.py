@@ -44,7 +44,7 @@ def run(lab: Lab, coroutine: Coroutine[Any, Any, T], timeout: float | None) -> T
         world = lab.backend
         if timeout is not None and math.isnan(timeout):
             check_seconds(timeout, "timeout")
-    except (RuntimeError, TypeError, ValueError):
+    except RuntimeError, TypeError, ValueError:
         coroutine.close()  # avoid the "never awaited" warning
         raise
     with progress.timed(tr("running a coroutine"), lambda: lab.now):

@@ -376,7 +376,7 @@ class ProxyLab(Lab):
             return unresponsive
         try:
             stats = self.stats(handle)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return unresponsive
         return proxy_state(
             unresponsive,

@@ -56,7 +56,7 @@ class Router(redis.Redis):
                 self._next_replica += 1
                 try:
                     reply = self.replicas[number].execute_command(*args, **options)
-                except (redis.ConnectionError, redis.TimeoutError):
+                except redis.ConnectionError, redis.TimeoutError:
                     continue
                 self.sent[f"replica {number + 1}"] += 1
                 return reply

@@ -131,7 +131,7 @@ def decode_traffic(options: Mapping[str, Any]) -> bytes | None:
         try:
             packed = base64.b64decode(options["packed"], validate=True)
             data = inflater.decompress(packed, TRAFFIC_BYTES_MAX + 1)
-        except (TypeError, ValueError, zlib.error):
+        except TypeError, ValueError, zlib.error:
             raise ValueError(_INVALID_PACKED_MESSAGE) from None
         if len(data) > TRAFFIC_BYTES_MAX:
             raise ValueError(f"option 'packed' of say inflates to over {TRAFFIC_BYTES_MAX:,} bytes")

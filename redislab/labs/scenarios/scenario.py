@@ -364,7 +364,7 @@ def _do_once(do: Callable[[Action, Lab], object], action: Action, lab: Lab) -> N
     """Perform one action, ignoring Redis and network errors; raise ValueError for bad options."""
     try:
         do(action, lab)
-    except (redis.RedisError, OSError):
+    except redis.RedisError, OSError:
         return
     except RuntimeError as failure:
         if action.do not in FAULT_TYPES:

@@ -188,7 +188,7 @@ class NodeMonitor:
             return
         try:
             info = await self._client(node.name).info(*self._sections)
-        except (redis.RedisError, OSError):
+        except redis.RedisError, OSError:
             self._silent.add(node.name)
         else:
             self._silent.discard(node.name)

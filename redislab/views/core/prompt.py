@@ -116,7 +116,7 @@ def _addressed_node(lab: Lab, node: str, line: str) -> str:
     try:
         nodes = lab.nodes
         return find_node(parse_line(line), nodes[node], nodes.values()).name
-    except (CliError, KeyError):  # the session reports a bad line, and a console is not a node
+    except CliError, KeyError:  # the session reports a bad line, and a console is not a node
         return node
 
 

@@ -121,7 +121,7 @@ def describe_vote(message: Message, names: Mapping[str, str]) -> Label | None:
 def _label_vote_request(data: bytes, names: Mapping[str, str]) -> Label | None:
     try:
         (first, *_) = RequestParser().feed(data)
-    except (ProtocolError, ValueError):
+    except ProtocolError, ValueError:
         return None
     epoch, candidate = first[4].decode(), first[5].decode()
     if candidate == NO_CANDIDATE:

@@ -295,14 +295,14 @@ class ProcessNode(RealNode):
                     break
                 try:
                     probe.ping()
-                except (redis.AuthenticationError, redis.ResponseError):
+                except redis.AuthenticationError, redis.ResponseError:
                     return  # It rejects the password, so it is up.
                 except redis.BusyLoadingError:
                     if not until_loaded:
                         return
                     deadline = time.monotonic() + READY_SECONDS_MAX
                     time.sleep(READY_STEP_SECONDS)
-                except (redis.ConnectionError, redis.TimeoutError):
+                except redis.ConnectionError, redis.TimeoutError:
                     time.sleep(READY_STEP_SECONDS)
                 else:
                     return

@@ -366,7 +366,7 @@ class SimTransport(_FlowControlMixin):
         assert self._context is not None
         try:
             self._context.run(callback, *args)
-        except (SystemExit, KeyboardInterrupt):
+        except SystemExit, KeyboardInterrupt:
             raise
         except BaseException as failure:
             self._loop.call_exception_handler(

@@ -61,7 +61,7 @@ def _first_definition(module, parts):
     for part in parts:
         try:
             value = pkgutil.resolve_name(f"{module}.{part}")
-        except (ImportError, AttributeError):  # a file name, such as redislab.zip
+        except ImportError, AttributeError:  # a file name, such as redislab.zip
             return
         if not inspect.ismodule(value):
             yield module, part

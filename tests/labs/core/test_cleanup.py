@@ -47,7 +47,7 @@ def is_running(pid):
     try:
         # The field after the parenthesized program name is Z for a zombie.
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False
 
 

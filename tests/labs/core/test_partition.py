@@ -20,7 +20,7 @@ def assert_reachable(lab, at, expected):
         client = lab.client(name, at=at, socket_timeout=seconds, socket_connect_timeout=seconds)
         try:
             client.ping()
-        except (redis.TimeoutError, redis.ConnectionError):
+        except redis.TimeoutError, redis.ConnectionError:
             continue
         found.append(name)
     assert found == expected

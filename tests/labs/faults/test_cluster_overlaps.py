@@ -89,7 +89,7 @@ def inject(lab, label):
     name, arguments = CALLS[label]
     try:
         getattr(lab.faults, name)(**arguments)
-    except (RuntimeError, ValueError):
+    except RuntimeError, ValueError:
         pass
     except TimeoutError:
         if arguments.get("node") not in lab.faults.masters():

@@ -151,7 +151,7 @@ class LostReply(Interceptor):
             keys = self._roles.send(self._any_server(), "COMMAND GETKEYS", *command.words)
         except redis.ResponseError:  # it has no keys
             return False
-        except (redis.RedisError, RuntimeError, UnicodeDecodeError):
+        except redis.RedisError, RuntimeError, UnicodeDecodeError:
             return True
         return self._key in [key.encode() for key in keys]
 
