@@ -90,7 +90,7 @@ def replica_overhead_row(plan: Plan) -> Row:
                 master.measure(plan.requests)
     ratios, details = [], []
     for name, (attached, alone) in (("ours", masters[:2]), ("real", masters[2:])):
-        ratios.append(median(map(truediv, attached.rates, alone.rates)))
+        ratios.append(median(map(truediv, attached.rates, alone.rates, strict=True)))
         rates = f"{median(attached.rates):.0f} / {median(alone.rates):.0f}"
         costs = f"{median(attached.costs):.1f} / {median(alone.costs):.1f} us of CPU"
         details.append(f"{name} {ratios[-1]:.2f} ({rates}, {costs})")

@@ -10,7 +10,6 @@ import asyncio
 import os
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 BASELINE_S = 0.08
 """The duration of `calibration_workload` on the idle reference machine."""
@@ -18,8 +17,6 @@ BASELINE_S = 0.08
 TIMEOUT_SCALE_MAX = 10.0
 SCALE_ENV_VAR = "TESTS_TIMEOUT_SCALE"
 """Passes the scale to child processes. A REDISLAB_ prefix would invalidate cached lesson runs."""
-
-T = TypeVar("T")
 
 
 def calibration_workload() -> None:
@@ -37,7 +34,7 @@ def measure_timeout_scale() -> float:
 TIMEOUT_SCALE = float(os.environ.setdefault(SCALE_ENV_VAR, f"{measure_timeout_scale():.1f}"))
 
 
-def until(
+def until[T](
     condition: Callable[[], T],
     message: str | Callable[[], str] = "wait timed out",
     seconds: float = 20.0,

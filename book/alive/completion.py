@@ -5,8 +5,12 @@ import inspect
 import re
 from typing import Any, get_type_hints
 
+from redislab.signatures import signature_of
+
 _TRAILING_NAME = re.compile(r"(?:[A-Za-z_]\w*\.)*[A-Za-z_]?\w*\Z")
 _UNCLOSED_CALL_PATTERN = re.compile(r"([A-Za-z_][\w.]*)\((?:[^()]|\([^()]*\))*\Z")
+# NameError: a property's type may be imported only under TYPE_CHECKING.
+_UNRESOLVED = (AttributeError, KeyError, NameError, TypeError, ValueError)
 COMPLETIONS_MAX = 200
 
 
@@ -26,7 +30,7 @@ def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str
             names = {name: inspect.getattr_static(target, name, None) for name in dir(target)}
         else:
             names = _keyword_arguments(namespace, before[:start]) | namespace | vars(builtins)
-    except AttributeError, KeyError, TypeError, ValueError:
+    except _UNRESOLVED:
         return start, []
     include_private = prefix.startswith("_")
     candidates = [
@@ -59,8 +63,8 @@ def _keyword_arguments(namespace: dict[str, Any], before: str) -> dict[str, Any]
     if call is None:
         return {}
     try:
-        parameters = inspect.signature(_resolve(namespace, call[1])).parameters.values()
-    except AttributeError, KeyError, TypeError, ValueError:
+        parameters = signature_of(_resolve(namespace, call[1])).parameters.values()
+    except _UNRESOLVED:
         return {}
     kinds = (inspect.Parameter.KEYWORD_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
     return {

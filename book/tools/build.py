@@ -25,7 +25,6 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from book.tools.editions import Edition, chosen_editions, write_project
 from book.tools.lessons import WORLDS, Lesson, LessonError, available_worlds, lessons
@@ -41,8 +40,6 @@ from book.tools.website.site import Site
 from redislab import paths
 from redislab.i18n import ENGLISH
 from redislab.worlds.real import descriptors
-
-T = TypeVar("T")
 
 SAMPLE_LESSONS = (
     "notebooks/04-cluster/slots-and-redirection",
@@ -206,7 +203,7 @@ def _provide_node(root: Path, terminal: Terminal) -> str:
     return ""
 
 
-def _in_background(work: Callable[[], T]) -> Future[T]:
+def _in_background[T](work: Callable[[], T]) -> Future[T]:
     """Start `work` in a thread of its own."""
     executor = ThreadPoolExecutor(1)
     future = executor.submit(work)

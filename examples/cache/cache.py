@@ -9,13 +9,12 @@ import uuid
 from collections.abc import Coroutine
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from redis.asyncio import Redis, RedisCluster
 from redis.exceptions import MaxConnectionsError
 
-_T = TypeVar("_T")
 log = logging.getLogger(__name__)
 # By connection pool, because a new Cache or a new client can't use the old connections either.
 _loops: WeakKeyDictionary[object, asyncio.AbstractEventLoop] = WeakKeyDictionary()
@@ -256,7 +255,7 @@ class Cache:
         finally:
             self._commands.release()
 
-    def _spawn(self, work: Coroutine[Any, Any, _T]) -> asyncio.Task[_T]:
+    def _spawn[T](self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         task = asyncio.create_task(work)
         self._tasks.add(task)  # asyncio keeps only a weak reference
         task.add_done_callback(self._tasks.discard)

@@ -7,7 +7,7 @@ first translate that address to a verified endpoint (`directory.py`).
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, ClassVar, TypeVar, cast
+from typing import Any, ClassVar, cast
 
 import redis
 import redis.asyncio
@@ -38,8 +38,6 @@ from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus, pa
 from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.labs.single import SingleLab
 from redislab.worlds.base import CLIENT, Address, NodeHandle, World
-
-T = TypeVar("T")
 
 
 class _AttachedObserver(Observer):
@@ -79,7 +77,7 @@ class Backend(Lab):
     def _own_key(self, key: str) -> str:
         return cast("str", self.keyspace.name(key))
 
-    def _confine(self, client: T) -> T:
+    def _confine[T](self, client: T) -> T:
         return self.keyspace.confine(client)
 
     def name_of(self, node: NodeRef | None) -> str:

@@ -31,7 +31,7 @@ from redislab.attached.world import ExternalWorld, Refusing, refuse
 from redislab.i18n.records import tr_record
 from redislab.labs.core.arguments import check_bytes
 from redislab.labs.core.events import EventTable
-from redislab.labs.core.timing import HasSnapshot, SnapshotT
+from redislab.labs.core.timing import HasSnapshot
 from redislab.labs.core.writer import NumberedWriter
 from redislab.labs.lab import Lab, NodeRef
 from redislab.labs.prompt.resp_client import (
@@ -174,7 +174,7 @@ class AttachedLab:
         """Whether any of the lab's writers is running."""
         return any(writer.is_running for writer in self._started)
 
-    def wait_until(
+    def wait_until[SnapshotT](
         self: HasSnapshot[SnapshotT],
         condition: Callable[[SnapshotT], object],
         timeout: float,

@@ -13,7 +13,7 @@ import ssl
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 import redis
 import redis.asyncio
@@ -29,8 +29,6 @@ from redislab.labs.prompt.resp_client import CliConnection
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.worlds.base import Address, NodeHandle
 from redislab.worlds.real.loop_thread import CURRENT_OWNER
-
-T = TypeVar("T")
 
 # The timeout for opening a connection.
 CONNECT_SECONDS = 10.0
@@ -222,7 +220,7 @@ def _is_standard(text: str) -> bool:
     return text.startswith(("invalid username-password pair", "unknown command"))
 
 
-async def _dial(
+async def _dial[T](
     endpoint: Endpoint, connect: Callable[[Endpoint], Awaitable[T]], lookup_s: float | None
 ) -> T:
     """Connect to the first IP address of an endpoint that accepts.

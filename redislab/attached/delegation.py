@@ -2,12 +2,10 @@
 
 from collections.abc import Callable
 from inspect import getdoc
-from typing import Any, Generic, TypeVar, cast
-
-T = TypeVar("T")
+from typing import Any, cast
 
 
-class Delegated(Generic[T]):
+class Delegated[T]:
     """A descriptor that forwards to an attribute of `_backend`.
 
     It takes its docstring from that attribute of the owner's `_backend_class`.
@@ -25,5 +23,5 @@ class Delegated(Generic[T]):
         raise AttributeError(f"{self._name} is read-only")
 
 
-DelegatedMethod = Delegated[Callable[..., T]]
-"""A delegated method, parameterized by its return type."""
+class DelegatedMethod[T](Delegated[Callable[..., T]]):
+    """A delegated method, parameterized by its return type."""

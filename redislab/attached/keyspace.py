@@ -7,7 +7,7 @@ not where they are made up, because cache code derives keys of its own, such as 
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from secrets import token_hex
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import redis
 from redis.exceptions import MovedError
@@ -16,8 +16,6 @@ from redislab.attached.scripts import guarded
 from redislab.server.command_specs import COMMANDS
 from redislab.server.command_specs.keys import find_keys
 from redislab.worlds.base import WorldError
-
-T = TypeVar("T")
 
 KEYS_EXPIRE_SECONDS = 3600
 
@@ -62,7 +60,7 @@ class Keyspace:
             return self.prefix + key.removeprefix(self.prefix)
         return self.prefix.encode() + _encoded(key).removeprefix(self.prefix.encode())
 
-    def confine(self, client: T) -> T:
+    def confine[T](self, client: T) -> T:
         """Make a blocking or asyncio client put the prefix before every key, and return it."""
         if not hasattr(client, "keyspace"):
             # A subclass stays below the hooks of `caching`, which see the application's own names.

@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from itertools import islice
 from random import Random
-from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Self, cast
 
 from redis.asyncio import RedisCluster
 
@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from redislab.views.caching.view import ApplicationView
     from redislab.worlds.sim.world import SimWorld
 
-T = TypeVar("T")
 
 REQUESTS_MAX = 200_000
 """The most requests in one run. An application remembers at least that many."""
@@ -172,7 +171,7 @@ class Application:
             self._call(self._handler.end_only_stubborn_calls)
 
     @staticmethod
-    def trace(client: T, name: str) -> T:
+    def trace[T](client: T, name: str) -> T:
         """Record the commands of another asyncio client as steps too, and return the client.
 
         Args:
@@ -363,7 +362,7 @@ class Application:
             if arrival.kind == "update":
                 self._require_update()
 
-    def _call(self, action: Callable[[], T]) -> T:
+    def _call[T](self, action: Callable[[], T]) -> T:
         """Call a function on the lab's event loop, and start the supervisor if necessary."""
 
         async def call() -> T:

@@ -28,6 +28,7 @@ from redislab.caching.wording import ABORTED, NEVER_FINISHES, RAISED, problem_te
 from redislab.i18n import tr, tr_label, tr_noop
 from redislab.labs.internals import Internals
 from redislab.labs.lab import Lab
+from redislab.signatures import signature_of
 from redislab.worlds.clock import use_clock, use_sleep
 
 if TYPE_CHECKING:
@@ -102,7 +103,7 @@ def check_coroutine_function(function: object, name: str, parameters: tuple[str,
     if not any(inspect.iscoroutinefunction(each) for each in (function, type(function).__call__)):
         raise TypeError(f"{place} must be a coroutine function: write {expected}")
     try:
-        inspect.signature(function).bind(*parameters)
+        signature_of(function).bind(*parameters)
     except TypeError:
         raise TypeError(f"{place} has the wrong parameters: write {expected}") from None
 

@@ -6,7 +6,6 @@ age is the time from the end of that update to the start of the read.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from redislab.caching.requests import Request, StaleRead
 from redislab.i18n import tr
@@ -57,7 +56,7 @@ class FreshAfter:
         return tr("reads are fresh {seconds:g} s after the traffic ends", seconds=self.seconds)
 
 
-Property: TypeAlias = NeverStale | StaleAtMost | FreshAfter
+Property = NeverStale | StaleAtMost | FreshAfter
 
 
 def probe_times(expect: Property, requests: Sequence[Request], now: float) -> list[float]:

@@ -9,12 +9,11 @@ import sys
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from redislab.caching.interception import Call, intercept_calls
 from redislab.caching.requests import Request, Step
 
-T = TypeVar("T")
 BeforeStep = Callable[[Request, Step], Awaitable[object]]
 
 
@@ -46,7 +45,7 @@ class Trace:
 CURRENT_TRACE: ContextVar[Trace | None] = ContextVar("trace", default=None)
 
 
-async def take_step(
+async def take_step[T](
     target: str,
     arguments: tuple[Any, ...],
     call: Callable[[], Awaitable[T]],
@@ -83,7 +82,7 @@ async def take_step(
 def trace_client(client: Any, target: str) -> None:
     """Make the commands and pipelines of an asyncio redis-py client count as steps."""
 
-    def hook(call: Call, send: Callable[[], Awaitable[T]]) -> Awaitable[T]:
+    def hook[T](call: Call, send: Callable[[], Awaitable[T]]) -> Awaitable[T]:
         step = take_step(target, call, send)
         # Name the step after its command and its caller, for Python's "never awaited" warning.
         caller = sys._getframe(2)

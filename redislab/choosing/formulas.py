@@ -10,9 +10,8 @@ two. Nothing is ever executed as Python.
 import ast
 import math
 from collections.abc import Callable, Mapping
-from typing import TypeAlias
 
-Tree: TypeAlias = "float | str | list[Tree]"
+type Tree = float | str | list[Tree]
 """A parsed formula: a number, a variable name, or a list `[operation, *arguments]`."""
 
 

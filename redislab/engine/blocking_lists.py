@@ -9,7 +9,6 @@ The non-blocking command is what gets propagated to replicas and the append-only
 from collections.abc import Callable, Sequence
 from fractions import Fraction
 from math import ceil
-from typing import TypeVar
 
 from redislab.engine import longdouble
 from redislab.engine.errors import CommandError
@@ -17,8 +16,6 @@ from redislab.engine.lists import move, parse_end, parse_pop_options, pop_range,
 from redislab.engine.table import Block, Caller, Reply, command
 from redislab.engine.values import INT64_MAX, ListValue
 from redislab.wire.resp import NULL, NULL_ARRAY, bulks
-
-V = TypeVar("V")
 
 
 @command("blpop")
@@ -58,7 +55,7 @@ def _take_right(c: Caller, key: bytes, values: ListValue) -> bytes:
     return reply
 
 
-def take_or_wait(
+def take_or_wait[V](
     c: Caller,
     keys: Sequence[bytes],
     timeout_s: float,

@@ -13,7 +13,7 @@ node's clock and its random number generator. Nothing here has a clock or random
 
 from collections.abc import Callable, Iterator
 from random import Random
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from redislab.engine.access import AccessTracker
 from redislab.engine.errors import wrong_type
@@ -28,8 +28,6 @@ from redislab.engine.values import (
     type_names,
 )
 from redislab.wire.rdb.strings import Compress
-
-V = TypeVar("V")
 
 _BLOCKING_TYPES = frozenset({b"list", b"zset", b"stream"})  # the types that clients can block on
 # The event for a change caused by replacing a whole database (FLUSHALL, SWAPDB).
@@ -264,7 +262,7 @@ class Keyspace:
             self.engine.hits += 1
         return value
 
-    def typed(self, key: bytes, kind: type[V]) -> V | None:
+    def typed[V](self, key: bytes, kind: type[V]) -> V | None:
         """The value of a key if it is of this type, None if there is none.
 
         Raises:
@@ -279,7 +277,7 @@ class Keyspace:
             return value
         raise wrong_type()
 
-    def typed_read(self, key: bytes, kind: type[V]) -> V | None:
+    def typed_read[V](self, key: bytes, kind: type[V]) -> V | None:
         """Return a key's value or None, counting a hit or miss; WRONGTYPE for another type."""
         value = self.lookup_read(key)
         if value is None or type(value) is kind:

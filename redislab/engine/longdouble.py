@@ -97,9 +97,8 @@ def _exact(text: bytes | bytearray) -> Fraction | None:
     digits = whole + decimals
     if not digits:
         return None
-    value: Fraction = Fraction(int(digits[:_MAX_DIGITS], base))
-    value *= base ** max(0, len(digits) - _MAX_DIGITS)
-    value /= base ** len(decimals)
+    value = Fraction(int(digits[:_MAX_DIGITS], base))
+    value *= _power(base, max(0, len(digits) - _MAX_DIGITS) - len(decimals))
     power = min(max(int(exponent[:8] or b"0"), -limit), limit)
     value *= _power(exponent_base, power)
     return -value if sign == b"-" else value

@@ -17,7 +17,6 @@ valid. Each command's arity, flags and key positions are defined in `redislab.se
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 from redislab.engine.keyspace import Engine, Keyspace
 
@@ -76,12 +75,11 @@ class Block:
 
 Reply = bytes | Block
 Handler = Callable[..., Reply]
-H = TypeVar("H", bound=Handler)
 
 HANDLERS: dict[bytes, Handler] = {}
 
 
-def command(*names: str) -> Callable[[H], H]:
+def command[H: Handler](*names: str) -> Callable[[H], H]:
     """Register a function as the handler of these commands: `"get"`, or `"object|encoding"`."""
 
     def register(handler: H) -> H:

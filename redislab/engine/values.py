@@ -223,7 +223,7 @@ class SortedSetValue:
 
     def weights(self) -> Iterator[int]:
         """The weight of each member with its score."""
-        return map(self._weight_of, self.scores, self.scores.values())
+        return map(self._weight_of, self.scores, self.scores.values(), strict=True)
 
     def _weight_of(self, member: bytes, score: float) -> int:
         return packed_bytes(member) + score_bytes(score) if self.packed else string_bytes(member)

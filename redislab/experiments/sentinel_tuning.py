@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from math import log
 from random import Random
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 import redis
 
@@ -26,7 +26,6 @@ from redislab.labs.sentinel.lab import SentinelLab
 from redislab.worlds.base import OBSERVER, Event
 from redislab.worlds.sim import NetworkSettings
 
-T = TypeVar("T")
 TransientFault = Literal["stalls", "all links"]
 
 NO_FAULTS = NetworkSettings()
@@ -332,7 +331,7 @@ def _toggle_fault(lab: SentinelLab, target: str, master: str, *, begins: bool) -
         lab.heal(target, master)
 
 
-def _wait(
+def _wait[T](
     lab: SentinelLab,
     find: Callable[[], Sequence[T]],
     deadline: float,

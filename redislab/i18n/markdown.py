@@ -11,14 +11,13 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import groupby, takewhile
-from typing import TypeAlias
 
 import yaml
 
 from redislab.i18n.messages import UNTRANSLATED_MARK
 from redislab.i18n.myst import Line, content_of, parse, split_lines
 
-Translate: TypeAlias = Callable[[str, str], "str | None"]
+type Translate = Callable[[str, str], str | None]
 """Returns the translation of (text, context), or None if there is no current one."""
 
 COMMENT = "comment"

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from random import Random
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from redislab.i18n import tr, tr_label
 
@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from redislab.labs.core.arguments import WorldName
     from redislab.labs.lab import Lab
 
-MethodT = TypeVar("MethodT", bound=Callable[..., None])
-ItemT = TypeVar("ItemT")
 _ROLE = "incident_role"
 _CATALOG = "redislab.incidents.catalog."
 
@@ -84,17 +82,17 @@ class Move:
     play: Callable[[Game], None]
 
 
-def drill(method: MethodT) -> MethodT:
+def drill[MethodT: Callable[..., None]](method: MethodT) -> MethodT:
     """Mark a method as a stress that the repaired system must survive, such as a restart."""
     return _with_role(method, "drill")
 
 
-def fix(method: MethodT) -> MethodT:
+def fix[MethodT: Callable[..., None]](method: MethodT) -> MethodT:
     """Mark a method as one way to win. The trials play it, and the debrief describes it."""
     return _with_role(method, "fix")
 
 
-def shortcut(method: MethodT) -> MethodT:
+def shortcut[MethodT: Callable[..., None]](method: MethodT) -> MethodT:
     """Mark a method as a tempting move that must fail, or pass only with a stated cost."""
     return _with_role(method, "shortcut")
 
@@ -131,7 +129,7 @@ class Incident(ABC):
         self.seed = seed
         self.random = Random(f"{self.name}/{seed}")
 
-    def rotated(self, items: Iterable[ItemT]) -> list[ItemT]:
+    def rotated[ItemT](self, items: Iterable[ItemT]) -> list[ItemT]:
         """Return the items with another one first for each next seed; seed 1 keeps the order."""
         listed = list(items)
         first = (self.seed - 1) % len(listed)
@@ -203,7 +201,7 @@ def incident_in(module: ModuleType) -> type[Incident]:
     return found[0]
 
 
-def _with_role(method: MethodT, role: str) -> MethodT:
+def _with_role[MethodT: Callable[..., None]](method: MethodT, role: str) -> MethodT:
     if not method.__doc__:
         raise ValueError(f"the {role} {method.__name__} needs a docstring, which players read")
     if inspect.iscoroutinefunction(method):

@@ -10,6 +10,7 @@ from typing import Any
 
 from redislab.incidents.incident import Clue, Incident, Report
 from redislab.labs.lab import Lab
+from redislab.signatures import signature_of
 
 _TEXT = "a string"
 _NO_RESULT = "nothing"
@@ -132,7 +133,7 @@ def _checked(incident: type[Incident], name: str, method: Any) -> Callable[..., 
     @wraps(method)
     def call(*arguments: object, **keywords: object) -> object:
         try:
-            inspect.signature(method).bind(*arguments, **keywords)
+            signature_of(method).bind(*arguments, **keywords)
         except (TypeError, ValueError) as error:  # the latter if it lacks `self`
             raise PartError(incident, name, f"has the wrong parameters: {error}") from None
         if inspect.iscoroutinefunction(method) or inspect.isasyncgenfunction(method):

@@ -2,17 +2,15 @@
 
 from abc import abstractmethod
 from collections.abc import Mapping
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar
 
 from redislab.labs.core.writer import NumberedWriter
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.kinds import LabKind
 from redislab.worlds.base import CLIENT, check_rate, host_name
 
-WriterT = TypeVar("WriterT", bound=NumberedWriter)
 
-
-class DirectLab(Lab, Generic[WriterT]):
+class DirectLab[WriterT: NumberedWriter](Lab):
     """A lab with writers and settings for its servers.
 
     Args:

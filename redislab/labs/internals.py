@@ -1,16 +1,13 @@
 """`Internals`: all that other packages may use of a lab beyond its public API."""
 
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from redislab.labs.core.faults.injector import FaultInjector
 from redislab.labs.core.observer import Observer
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.worlds.base import WorldRecord
-
-T = TypeVar("T")
-LabT = TypeVar("LabT", bound=Lab)
 
 
 class Internals:
@@ -36,7 +33,7 @@ class Internals:
         """Raise DrillsOffError if the lab is attached, and may not disturb its servers' users."""
         self._lab._require_drills(action)
 
-    def confine(self, client: T) -> T:
+    def confine[T](self, client: T) -> T:
         """Keep a client's keys under the prefix of an attached lab, and return the client.
 
         Every client with which redislab writes to a user's lab must pass through here.
@@ -59,7 +56,7 @@ class Internals:
         """Close another lab when this one closes."""
         self._lab._adopt(other)
 
-    def attachment(self, cls: Callable[[LabT], T]) -> T:
+    def attachment[LabT: Lab, T](self, cls: Callable[[LabT], T]) -> T:
         """Return the lab's one instance of a class, creating it from the lab on first use."""
         return cast("T", self._lab._attachment(cls, self._lab))
 

@@ -16,7 +16,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Self, cast
 
 import redis
 import redis.asyncio
@@ -41,7 +41,7 @@ from redislab.labs.core.network import Side
 from redislab.labs.core.observer import Observer
 from redislab.labs.core.readiness import READY_SECONDS
 from redislab.labs.core.streams import StreamProbe
-from redislab.labs.core.timing import POLL_SECONDS, HasSnapshot, SnapshotT
+from redislab.labs.core.timing import POLL_SECONDS, HasSnapshot
 from redislab.labs.prompt.resp_client import SILENCE_S, CliConnection, Mode, exchange, run_in_lab
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.history import copy_containers
@@ -75,7 +75,6 @@ if TYPE_CHECKING:
     from redislab.worlds.sim.disk import SimDisk
     from redislab.worlds.sim.world import SimWorld
 
-T = TypeVar("T")
 NodeRef = NodeHandle | str
 
 
@@ -246,7 +245,7 @@ class Lab(ABC):
         """The lab time: seconds since the lab started, virtual in "sim" and real elsewhere."""
         return self._world_record.now
 
-    def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
+    def run[T](self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
         """Run a coroutine on the lab's event loop, and return its result.
 
         Raises:
@@ -273,7 +272,7 @@ class Lab(ABC):
 
     _run_until_without_polling = run_until  # a lab with proxies overrides only the public name
 
-    def wait_until(
+    def wait_until[SnapshotT](
         self: HasSnapshot[SnapshotT],
         condition: Callable[[SnapshotT], object],
         timeout: float,
@@ -845,7 +844,7 @@ class Lab(ABC):
         """Return the name under which redislab may write a key. Only an attached lab changes it."""
         return key
 
-    def _confine(self, client: T) -> T:
+    def _confine[T](self, client: T) -> T:
         """Return a client that applies `_own_key` to every key."""
         return client
 

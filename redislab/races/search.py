@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import heapq
-import inspect
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, field, replace
@@ -18,6 +17,7 @@ from redislab.races.commands import format_command, reaches_subscriber
 from redislab.races.mistakes import EarlierData, Verdicts
 from redislab.races.result import REDIS, Order, RaceResult, Row, name_of, plan_of
 from redislab.races.scheduler import FalsePoll, Limits, Scheduler, Step, Taken
+from redislab.signatures import signature_of
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment
@@ -361,7 +361,7 @@ def _table(order: Order) -> str:
 
 def _takes_argument(function: Callable[..., object]) -> bool:
     try:
-        inspect.signature(function).bind()
+        signature_of(function).bind()
     except TypeError:
         return True
     except ValueError:  # some built-in functions have no signature

@@ -7,7 +7,6 @@ every lookup. Long keys are not cached, which limits the cache to a few tens of 
 """
 
 from collections.abc import Callable, Sequence
-from typing import TypeVar
 
 CACHED_KEYS_MAX = 131_072
 # In bytes or characters.
@@ -15,11 +14,8 @@ KEY_LENGTH_MAX = 128
 # The number of key lists whose results a `KeyListCache` keeps.
 CACHED_LISTS_MAX = 4
 
-K = TypeVar("K", bound=str | bytes)
-V = TypeVar("V")
 
-
-class KeyCache(dict[K, V]):
+class KeyCache[K: str | bytes, V](dict[K, V]):
     """A memoizing dictionary: `cache[key]` calls a function only on a miss.
 
     Args:

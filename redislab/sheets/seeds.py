@@ -10,11 +10,8 @@ import hmac
 import re
 import unicodedata
 from collections.abc import Sequence
-from typing import TypeVar
 
 from redislab.sheets.disclosure import disclose
-
-T = TypeVar("T")
 
 SAMPLE = "sample"
 """The ID and the seed of the sample student in the source notebooks."""
@@ -85,7 +82,7 @@ class Draw:
         """
         return (low << self.whole(0, doublings - 1)) * self.whole(1000, 1999) // 1000
 
-    def pick(self, items: Sequence[T]) -> T:
+    def pick[T](self, items: Sequence[T]) -> T:
         """Draw one of the items."""
         return items[self.whole(0, len(items) - 1)]
 
@@ -94,7 +91,7 @@ class Draw:
         minutes, seconds = divmod(self.whole(0, 86_399), 60)
         return f"{minutes // 60:02}:{minutes % 60:02}:{seconds:02}"
 
-    def shuffled(self, items: Sequence[T]) -> list[T]:
+    def shuffled[T](self, items: Sequence[T]) -> list[T]:
         """Return the items in random order."""
         left = list(items)
         return [left.pop(self.whole(0, len(left) - 1)) for _ in items]

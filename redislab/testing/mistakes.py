@@ -9,6 +9,7 @@ from typing import Any
 from redislab.caching.guard import Guard
 from redislab.i18n import tr
 from redislab.labs.lab import Lab
+from redislab.signatures import signature_of
 
 # Coroutines of the cache, the database and asyncio that caching code calls.
 _AWAITED_CALL = {
@@ -31,7 +32,7 @@ def call_and_locate(lab: Lab, function: Callable[..., Any], *arguments: object) 
     if code:
         place = tr("{function} in line {line}", function=place, line=code.co_firstlineno)
     try:
-        inspect.signature(function).bind(*arguments)
+        signature_of(function).bind(*arguments)
     except TypeError:
         problem = tr("{function} must take {count} arguments", function=place, count=len(arguments))
         raise TypeError(problem) from None

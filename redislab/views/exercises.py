@@ -23,11 +23,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from types import CodeType
-from typing import Literal, ParamSpec
+from typing import Literal
 
 from redislab.i18n import join_sentences, tr, tr_noop
 
-Arguments = ParamSpec("Arguments")
 Outcome = Literal["right", "wrong", "not answered"]
 
 _HEADINGS: dict[Outcome, str] = {
@@ -79,7 +78,7 @@ def require(condition: object, problem: str) -> None:
         raise _WrongAnswerError(problem)
 
 
-def exercise(checker: Callable[Arguments, str]) -> Callable[Arguments, Feedback]:
+def exercise[**Arguments](checker: Callable[Arguments, str]) -> Callable[Arguments, Feedback]:
     """Turn a function that tries an answer into one that returns `Feedback`.
 
     The function calls `require` for each thing that can be wrong, and returns a sentence for a

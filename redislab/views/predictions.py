@@ -26,7 +26,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from redislab.i18n import join_sentences, tr, tr_label, tr_noop, trc
 from redislab.i18n.spacing import columns
@@ -40,7 +40,7 @@ from redislab.views.core.fallback import fallback_for
 from redislab.views.core.recording import Json, Recorder, Recording
 from redislab.views.core.static_html import recording_html
 
-Answer: TypeAlias = str | float
+type Answer = str | float
 Outcome = Literal["right", "wrong", "not answered"]
 
 DEFAULT_MISMATCH_NOTE = tr_noop(

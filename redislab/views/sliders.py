@@ -20,14 +20,14 @@ import math
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass
 from itertools import product
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Any, Literal, get_args
 
 from redislab.i18n import join_list, tr, trc
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Json, Recording
 from redislab.views.core.static_html import recording_html
 
-Color: TypeAlias = Literal["blue", "teal", "amber", "violet", "red", "gray"]
+Color = Literal["blue", "teal", "amber", "violet", "red", "gray"]
 
 OUTCOMES_MAX = 200
 """The limit on a figure's slider positions, because the page holds the outcome of each."""
@@ -245,7 +245,7 @@ class SkipList:
     visited: Sequence[tuple[int, int]]
 
 
-Mark: TypeAlias = Bar | Ticks | Boxes | Curve | Limit | Network | Circle | SkipList
+Mark = Bar | Ticks | Boxes | Curve | Limit | Network | Circle | SkipList
 _MARK_NAMES = ", ".join(kind.__name__ for kind in get_args(Mark))
 
 

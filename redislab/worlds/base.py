@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
 from numbers import Real
-from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, Protocol
 
 import redis
 import redis.asyncio
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from redislab.worlds.programs import Server
     from redislab.worlds.sim.disk import SimDisk
 
-T = TypeVar("T")
 Address = tuple[str, int]
 AnyClient = redis.Redis | redis.RedisCluster | redis.asyncio.Redis | redis.asyncio.RedisCluster
 
@@ -384,7 +383,7 @@ class World(WorldRecord, Protocol):
         """Raise RuntimeError if called from the world's own loop, where blocking is impossible."""
         ...
 
-    def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
+    def run[T](self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
         """Run a coroutine in the world, as code of the host "client", and return its result."""
         ...
 

@@ -32,14 +32,12 @@ from types import (
     MemberDescriptorType,
     ModuleType,
 )
-from typing import Any, Protocol, Self, TypeAlias
+from typing import Any, Protocol, Self
 
-Slot: TypeAlias = tuple[object, MemberDescriptorType]
+type Slot = tuple[object, MemberDescriptorType]
 """An instance, and the descriptor of one of its `__slots__`."""
 
-Holder: TypeAlias = (
-    "dict[Any, Any] | list[Any] | type | FunctionType | CellType | partial[Any] | Slot"
-)
+type Holder = dict[Any, Any] | list[Any] | type | FunctionType | CellType | partial[Any] | Slot
 """An object in which a reference can be replaced. For a function, that is a default argument."""
 
 if (

@@ -8,7 +8,7 @@ the simulation (`sim/client.py`); in the real worlds, it follows a route to the 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import permutations, product
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 import redis
 import redis.asyncio
@@ -69,10 +69,7 @@ class Links(Protocol):
         """Remove the cut and the delay from `source` to `target`."""
 
 
-NodeT = TypeVar("NodeT", bound=NodeRecord)
-
-
-class CommonWorld(ABC, Generic[NodeT]):
+class CommonWorld[NodeT: NodeRecord](ABC):
     """The base class that manages nodes by name, faults between hosts, and clients.
 
     Args:

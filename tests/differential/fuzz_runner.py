@@ -11,7 +11,6 @@ import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from itertools import groupby
-from typing import TypeVar
 
 from redislab.wire.replies import Reply
 from tests.differential.fuzz_generator import SETTINGS, SUBSCRIBERS, Plan, Step
@@ -37,7 +36,6 @@ INFO_FIELDS = (
 ).split()
 # The kind of `Difference` that is reported when a server stops replying.
 SERVER_HANGS = "a server hangs"
-T = TypeVar("T")
 Difference = tuple[str, str]  # the kind of difference, and its description
 
 
@@ -341,7 +339,7 @@ class _Run:
         normalize = _NORMALIZERS[step.mark if mark is None else mark]
         if uses_auto_id(step):
             self.note_clock_ids([each.text for each in replies if each.kind == "$"])
-        real, ours = map(_replace_texts, replies, self.clock_ids)
+        real, ours = map(_replace_texts, replies, self.clock_ids, strict=True)
         if real == ours:
             return
         if step.mark == "t" and _equal_except_times(real, ours):
@@ -518,7 +516,7 @@ def _scan_all(wire: Wire, words: tuple[bytes, ...]) -> Reply:
             return Reply("*", items=tuple(found.values()))
 
 
-def _sort_within_runs(items: list[T], key: Callable[[T], object]) -> list[T]:
+def _sort_within_runs[T](items: list[T], key: Callable[[T], object]) -> list[T]:
     """Sort the items within each run of equal, truthy keys.
 
     Redis does not specify the order in which patterns receive one message, nor the order in which

@@ -85,7 +85,7 @@ def test_bulk_update_matches_single_updates_byte_for_byte(seed: int) -> None:
 def test_max_registers_is_elementwise() -> None:
     random = Random(6)
     left, right = (bytes(random.randrange(64) for _ in range(hll.REGISTERS)) for _ in range(2))
-    assert hll.max_registers(left, right) == bytes(map(max, left, right))
+    assert hll.max_registers(left, right) == bytes(map(max, left, right, strict=True))
     string = hll.empty()
     hll.make_dense(string)
     hll.set_registers(string, left)

@@ -123,7 +123,7 @@ def _same(one: Command, other: Command, *, is_random: bool) -> bool:
         return False
     if is_random:
         return one[0] == other[0]
-    return all(map(_same_word, one, other))
+    return all(map(_same_word, one, other, strict=False))
 
 
 def _same_word(one: bytes, other: bytes) -> bool:

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from random import Random
-from typing import TypeVar
 
 from redislab.ring.proxy.commands import COMMANDS, UNLIMITED_ARITY, Command
 from redislab.server.command_specs import COMMANDS as FACTS
@@ -223,8 +222,6 @@ def _add_split_points(random: Random, part: Part) -> Part:
 
 # -- shrinking -------------------------------------------------------------------------------------
 
-Shrinkable = TypeVar("Shrinkable", bytes, tuple[Part, ...], tuple[bytes, ...], tuple[int, ...])
-
 
 def shrink_candidates(whole: Input) -> Iterator[Input]:
     """Yield variants of an input with something removed, largest removals first."""
@@ -252,7 +249,9 @@ def _shrink_part(part: Part) -> Iterator[Part]:
             yield replace(part, words=(*part.words[:index], shorter, *part.words[index + 1 :]))
 
 
-def _without_slices(whole: Shrinkable) -> Iterator[Shrinkable]:
+def _without_slices[Shrinkable: (bytes, tuple[Part, ...], tuple[bytes, ...], tuple[int, ...])](
+    whole: Shrinkable,
+) -> Iterator[Shrinkable]:
     """Yield the sequence without each half, quarter and so on, down to single items if short."""
     size = len(whole)
     while size > len(whole) // 100:

@@ -21,7 +21,9 @@ def had_outages(f, count, lengths):
     ended = [x for x in f.writes if x.ended and f.result["since"] < x.ended <= f.shown_at]
     runs = groupby(sorted(ended, key=lambda x: x.sent), lambda x: bool(x.error))
     failed = [list(run) for has_failed, run in runs if has_failed]
-    return len(failed) == count and all(map(lasted, failed, re.findall(r"[\d.]+", lengths)))
+    return len(failed) == count and all(
+        map(lasted, failed, re.findall(r"[\d.]+", lengths), strict=False)
+    )
 
 
 WRITES = {

@@ -7,15 +7,11 @@ because libraries parse too: `packaging` does for each requirement with a marker
 
 from collections.abc import Callable
 from functools import wraps
-from typing import ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 ATTEMPTS = 3
 
 
-def retry_on_parser_race(step: Callable[P, T]) -> Callable[P, T]:
+def retry_on_parser_race[**P, T](step: Callable[P, T]) -> Callable[P, T]:
     """Decorate an idempotent build step that runs beside other threads."""
 
     @wraps(step)

@@ -5,13 +5,10 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from itertools import count
-from typing import TypeVar
 
 from redislab.caching.requests import DATABASE
 from redislab.caching.tracing import take_step
 from redislab.i18n import tr
-
-T = TypeVar("T")
 
 QUERY_SECONDS = 0.01
 
@@ -130,7 +127,7 @@ class Store:
         self._outbox.update((row.id, row) for row in outbox)
 
 
-async def _query(text: str, action: Callable[[], T]) -> T:
+async def _query[T](text: str, action: Callable[[], T]) -> T:
     async def run() -> T:
         result = action()
         await asyncio.sleep(QUERY_SECONDS)

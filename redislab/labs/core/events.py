@@ -2,13 +2,10 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from html import escape
-from typing import Generic, TypeVar
 
 from redislab.i18n import tr
 from redislab.i18n.records import shown
 from redislab.worlds.base import Event, LogLine
-
-Parsed = TypeVar("Parsed")
 
 
 class EventTable(list[Event]):
@@ -38,7 +35,7 @@ class EventTable(list[Event]):
         return f"<table><thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>"
 
 
-class LogParser(Generic[Parsed]):
+class LogParser[Parsed]:
     """Parses each line of the nodes' logs once, because a view reads the events for every frame.
 
     Args:

@@ -10,16 +10,12 @@ Views show the user-facing message (`redislab.views.core.errors`), and treat an 
 as a bug. Only the user-facing message is translated.
 """
 
-from typing import TypeVar
-
 from redislab.i18n import tr
-
-E = TypeVar("E", bound=BaseException)
 
 _REASON_ATTRIBUTE = "_redislab_reason"
 
 
-def refusal(error: E, reason: str = "") -> E:
+def refusal[E: BaseException](error: E, reason: str = "") -> E:
     """Mark an exception as expected, and return it.
 
     Args:
@@ -30,7 +26,7 @@ def refusal(error: E, reason: str = "") -> E:
     return error
 
 
-def translated_refusal(kind: type[E], message: str, /, **values: object) -> E:
+def translated_refusal[E: BaseException](kind: type[E], message: str, /, **values: object) -> E:
     """Return a refusal whose own message is English, and which views show translated.
 
     Args:

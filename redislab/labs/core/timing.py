@@ -7,7 +7,7 @@ import traceback
 from collections.abc import Callable, Coroutine, Sequence
 from contextvars import copy_context
 from inspect import iscoroutine
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import check_moment
@@ -19,23 +19,20 @@ from redislab.worlds.base import NeedsLiveError, check_seconds
 if TYPE_CHECKING:
     from redislab.labs.lab import Lab
 
-T = TypeVar("T")
-SnapshotT = TypeVar("SnapshotT")
-SnapshotT_co = TypeVar("SnapshotT_co", covariant=True)
 
 # The default polling interval of `wait_until`.
 POLL_SECONDS = 0.05
 _MIN_POLL_SECONDS = 0.001
 
 
-class HasSnapshot(Protocol[SnapshotT_co]):
+class HasSnapshot[SnapshotT](Protocol):
     """A lab, as the type of `self` that gives `wait_until` the lab's own snapshot type."""
 
-    def snapshot(self) -> SnapshotT_co:
+    def snapshot(self) -> SnapshotT:
         """Query the nodes and return their current state."""
 
 
-def run(lab: Lab, coroutine: Coroutine[Any, Any, T], timeout: float | None) -> T:
+def run[T](lab: Lab, coroutine: Coroutine[Any, Any, T], timeout: float | None) -> T:
     """Run a coroutine on the lab's event loop."""
     argument: Any = coroutine
     if not iscoroutine(argument):

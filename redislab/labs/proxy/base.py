@@ -328,7 +328,8 @@ class ProxyLab(Lab):
         """Return the pool that the constructor's arguments describe, and set `placement`."""
         settings = self._arguments.keys() & {each.name for each in fields(PoolConfig)}
         given = {name: self._arguments[name] for name in settings}
-        pool = PoolConfig(servers, **given | {"proxy_config": given["proxy_config"] or {}})
+        given["proxy_config"] = given["proxy_config"] or {}
+        pool = PoolConfig(servers, **given)
         self.placement = pool.placement(self._random)
         return pool
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from itertools import count
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import redis
 
@@ -15,10 +15,8 @@ if TYPE_CHECKING:
     from redislab.labs.proxy.base import ProxyLab
     from redislab.labs.proxy.ring_lab import RingLab  # noqa: F401 - the base class names it
 
-LabT_co = TypeVar("LabT_co", bound="ProxyLab", covariant=True)
 
-
-class ProxyRoles(Roles[LabT_co]):
+class ProxyRoles[LabT: ProxyLab](Roles[LabT]):
     """The base class for labs with proxies."""
 
     def _wait_for_proxies(self, shard: str, server: str) -> None:

@@ -7,7 +7,7 @@ time and `server_retry_timeout`, as in the proxy itself.
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from redislab.i18n.records import tr_record
 from redislab.labs.core.snapshot import NodeSnapshot
@@ -158,10 +158,9 @@ class RingSnapshot:
         return asdict(self)
 
 
-_Named = TypeVar("_Named", ServerStats, ProxyState, ShardState)
-
-
-def _find_by_name(items: Sequence[_Named], name: object) -> _Named:
+def _find_by_name[Named: (ServerStats, ProxyState, ShardState)](
+    items: Sequence[Named], name: object
+) -> Named:
     for each in items:
         if each.name == str(name):
             return each

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import redis
 
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from redislab.labs.sentinel.containers import Orchestrator
     from redislab.labs.sentinel.lab import SentinelLab
 
-LabT_co = TypeVar("LabT_co", bound="Lab", covariant=True)
 
 NO_SUCCESSOR = "the Sentinels did not replace {master}"
 _TILT_PERIOD_MS = 30_000
@@ -30,7 +29,7 @@ _PAUSE_MS_MAX = 60_000
 _AGREEMENT_SECONDS = 5.0  # a few hello messages
 
 
-class MonitoredRoles(Roles[LabT_co]):
+class MonitoredRoles[LabT: Lab](Roles[LabT]):
     """The base class for labs with Sentinels."""
 
     is_replicated = True

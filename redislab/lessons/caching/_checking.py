@@ -11,18 +11,15 @@ import sys
 import warnings
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import ParamSpec
 
 from redislab import views
 from redislab.i18n import join_sentences, tr
 from redislab.views import Feedback
 
-Arguments = ParamSpec("Arguments")
-
 _ORIGIN_DEPTH = 5  # from redis-py's `execute_command` up to its caller
 
 
-def exercise(checker: Callable[Arguments, str]) -> Callable[Arguments, Feedback]:
+def exercise[**Arguments](checker: Callable[Arguments, str]) -> Callable[Arguments, Feedback]:
     """Like `redislab.views.exercise`, but a wrong answer first hears of a call that never ran."""
     check = views.exercise(checker)
 

@@ -516,7 +516,7 @@ def _split_brain_network(*, is_rejecting: bool) -> Network:
             Link(client, old, "blue", "arrow"),
             Link(new, replica, "teal", "arrow"),
             Link(old, new, "red", "broken"),
-            *map(Link, sentinels, (old, new, new)),
+            *map(Link, sentinels, (old, new, new), strict=True),
         ],
         cut=0.5,
     )

@@ -367,7 +367,8 @@ class BufferLimits(ValueType):
         assert isinstance(value, tuple)
         names = (b"normal", b"slave", b"pubsub")
         return b" ".join(
-            b"%b %d %d %d" % (name, *limit) for name, limit in zip(names, value, strict=True)
+            b"%b %d %d %d" % (name, hard, soft, seconds)
+            for name, (hard, soft, seconds) in zip(names, value, strict=True)
         )
 
     def _lines(self, value: object, default: object) -> list[tuple[bytes, bool]]:

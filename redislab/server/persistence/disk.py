@@ -7,13 +7,11 @@ import os
 from asyncio import Task
 from collections.abc import Coroutine, Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from redislab.server.environment import Disk, DiskFile
     from redislab.server.node import Node
-
-T = TypeVar("T")
 
 
 def error_text(failure: OSError) -> str:
@@ -72,7 +70,7 @@ def remove(disk: Disk, path: str) -> None:
         disk.unlink(path)
 
 
-def in_background(node: Node, work: Coroutine[Any, Any, T]) -> Task[T]:
+def in_background[T](node: Node, work: Coroutine[Any, Any, T]) -> Task[T]:
     """Run a coroutine as a task that is canceled when the node stops."""
     task = node.loop.create_task(work)
     tasks = node.persistence.tasks

@@ -373,7 +373,7 @@ class _Decoder:
 
     def _to_table(self, container: _OpenContainer) -> Any:
         if container.is_array:
-            return self._lua.list(container.items.values())
+            return self._lua.array(container.items.values())
         return self._lua.table(container.items)
 
     def _read_key(self, container: _OpenContainer, token: _Token) -> _Token:

@@ -173,7 +173,7 @@ def _unpack(lua: Lua, data: bytes, at: int) -> tuple[Any, int]:
         items.append(item)
     if family == "map":
         return lua.table(dict(zip(items[::2], items[1::2], strict=True))), at
-    return lua.list(items), at
+    return lua.array(items), at
 
 
 def _length(kind: int, data: bytes, at: int) -> tuple[str, int, int]:

@@ -178,14 +178,14 @@ class Lua:
         Raises:
             ScriptError: The script raised an error.
         """
-        return _reply_or_raise(self._run(chunk, self.list(keys), self.list(arguments), resp))
+        return _reply_or_raise(self._run(chunk, self.array(keys), self.array(arguments), resp))
 
     def call(
         self, function: Any, keys: Sequence[bytes], arguments: Sequence[bytes], resp: int
     ) -> bytes:
         """Call a function that a library has registered, as `run` runs a chunk."""
         return _reply_or_raise(
-            self._call_function(function, self.list(keys), self.list(arguments), resp)
+            self._call_function(function, self.array(keys), self.array(arguments), resp)
         )
 
     def load(self, chunk: Any) -> None:
@@ -372,7 +372,7 @@ class Lua:
             table[name] = value
         return table
 
-    def list(self, items: Iterable[Any]) -> Any:
+    def array(self, items: Iterable[Any]) -> Any:
         """Create a Lua array with these items, indexed from 1."""
         return self._runtime.table(*items)
 

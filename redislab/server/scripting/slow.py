@@ -17,7 +17,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from redislab.engine.errors import CommandError
 from redislab.engine.table import Block, Reply
@@ -60,8 +60,6 @@ _UNKILLABLE = (
     "NOSAVE command."
 )
 
-
-T = TypeVar("T")
 
 # The result of a job: its reply, or the exception that it raised.
 _Outcome = tuple[bytes, None] | tuple[None, Exception]
@@ -252,7 +250,7 @@ class SlowScripts:
         """Whether the current command in a script or transaction can be suspended."""
         return self._has_job and greenlet.getcurrent() is self._worker
 
-    def wait_for(self, work: Coroutine[Any, Any, T]) -> T:
+    def wait_for[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Suspend the script until a coroutine completes, and return its result.
 
         Raises:

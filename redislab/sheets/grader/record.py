@@ -1,7 +1,7 @@
 """Store the grades of earlier runs of `redislab sheets grade`, in a private file by the table."""
 
 import json
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -109,19 +109,20 @@ def dump_record(record: Record) -> bytes:
 def _sheet(stored: dict[str, Any]) -> SheetRecord:
     entries = {student: _entry(each) for student, each in stored["entries"].items()}
     unmatched = [Unmatched(**each) for each in stored["unmatched"]]
-    return SheetRecord(**stored | {"entries": entries, "unmatched": unmatched})
+    return replace(SheetRecord(**stored), entries=entries, unmatched=unmatched)
 
 
 def _entry(stored: dict[str, Any]) -> Entry:
-    grades = {name: _grade(stored[name]) for name in ("grade", "before_overrides")}
+    grade, before = _grade(stored["grade"]), _grade(stored["before_overrides"])
     attempt = stored["attempt"] and Attempt(**_with_tuples(stored["attempt"]))
-    return Entry(**_with_tuples(stored) | grades | {"attempt": attempt})
+    entry = Entry(**_with_tuples(stored))
+    return replace(entry, grade=grade, before_overrides=before, attempt=attempt)
 
 
 def _grade(stored: dict[str, Any]) -> Grade:
     student = Student(**_with_tuples(stored["student"]))
     marks = tuple(Mark(**each) for each in stored["marks"])
-    return Grade(**_with_tuples(stored) | {"student": student, "marks": marks})
+    return replace(Grade(**_with_tuples(stored)), student=student, marks=marks)
 
 
 def _with_tuples(stored: dict[str, Any]) -> dict[str, Any]:

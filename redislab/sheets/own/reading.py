@@ -60,7 +60,7 @@ def read_own_sheet(path: Path, encoding: str | None = None) -> OwnSheet:
             f"{path} has no questions: it includes none of ours, and no cell has the nbgrader type"
             ' "Autograded answer" or "Manually graded answer"'
         )
-    fields = vars(selection) | {"title": title_of(intro) or selection.title}
+    fields: dict[str, Any] = vars(selection) | {"title": title_of(intro) or selection.title}
     sheet = OwnSheet(**fields, path=path, intro=intro, cells=tuple(grouped), own=tuple(own))
     check_variables(sheet)
     return sheet

@@ -18,12 +18,9 @@ from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
 from itertools import pairwise, product
-from typing import TypeVar
 
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
-
-T = TypeVar("T")
 
 ID_IN_PATH_MIN = 4
 """The minimum length of a student ID that is searched for in file names."""
@@ -464,7 +461,7 @@ def _name_pieces(name: str) -> set[str]:
     return {each for each in pieces if len(each) > 1 and not each.isdecimal()}
 
 
-def _longest_matches(
+def _longest_matches[T](
     text: str, starts: set[int], ends: set[int], find: Callable[[str], T | None]
 ) -> list[T]:
     """Look up the pieces of a text between given positions, except those inside a longer match."""

@@ -14,7 +14,7 @@ from collections.abc import Callable, Coroutine, Generator, Sequence
 from contextlib import suppress
 from contextvars import Context, copy_context
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 import redis
 
@@ -37,8 +37,6 @@ from redislab.sheets.bridge.messages import (
 )
 from redislab.sheets.questions import Verdict
 from redislab.wire.replies import INTEGER, Reply, ReplyParser
-
-T = TypeVar("T")
 
 TICK_SECONDS = 0.005
 """The lab time between two turns of the student's code, and so the least that a command takes."""
@@ -64,7 +62,7 @@ class Batch:
     timeout: float = 1.0
 
 
-Script = Generator[Batch, list[Request], T]
+type Script[T] = Generator[Batch, list[Request], T]
 """A part of a trial. It receives the requests of each batch in the order of `Batch.arrivals`."""
 
 

@@ -252,7 +252,8 @@ class ApplicationView(LabView[Lab]):
         rates = {rate * factor for factor in TRAFFIC_FACTORS}
         rates |= {self.app.workload.rate, *self._values_in_script("rate")}
         limits = {round(database.capacity * seconds) for seconds in QUEUE_LIMIT_SECONDS}
-        limits |= {database.queue_limit, *self._values_in_script("queue_limit")} - {None}
+        used = (database.queue_limit, *self._values_in_script("queue_limit"))
+        limits |= {limit for limit in used if limit is not None}
         fields = [
             self.field(
                 tr_noop("traffic"),

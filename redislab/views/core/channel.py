@@ -62,7 +62,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from threading import RLock
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from redislab.views.core.recording import Frame, Json, event_to_plain, frame_to_plain
 
@@ -70,7 +70,7 @@ if TYPE_CHECKING:
     from redislab.views.core.display import View
     from redislab.worlds.base import Event
 
-Message: TypeAlias = "dict[str, Json]"
+type Message = dict[str, Json]
 
 LIST_PREFIX_MIN = 20  # a list with fewer unchanged items is sent whole
 

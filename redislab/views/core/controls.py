@@ -14,17 +14,17 @@ here, so that links and programs work in every language. Front ends receive thei
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, Literal, TypeAlias, TypeGuard
+from typing import Any, Literal, TypeGuard
 
 from redislab.i18n import tr, tr_label
 from redislab.labs.core.refusals import refusal
 from redislab.views.core.recording import Json
 
 ControlKind = Literal["button", "choice", "slider", "toggle", "check", "text", "number", "progress"]
-Value: TypeAlias = bool | int | float | str | None
-Option: TypeAlias = "tuple[str, Value]"
+type Value = bool | int | float | str | None
+type Option = tuple[str, Value]
 # A callback that receives each change of a control as a JSON message.
-Listener: TypeAlias = "Callable[[dict[str, Json]], object]"
+type Listener = Callable[[dict[str, Json]], object]
 
 _KINDS_WITH_OPTIONS = frozenset({"choice", "slider", "toggle"})
 

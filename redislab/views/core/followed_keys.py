@@ -19,7 +19,6 @@ attached lab is not asked, and its frames have no `followed`.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TypeAlias
 
 from redislab.labs.core.stored_keys import StoredKey
 from redislab.labs.internals import Internals
@@ -30,7 +29,7 @@ __all__ = ["VALUE_LENGTH_MAX", "FollowedKeys", "Holder", "StoredKey", "shown_val
 
 VALUE_LENGTH_MAX = 40  # characters of a value in a frame; copies are compared only that far
 
-Holder: TypeAlias = Callable[[str], StoredKey | None]
+type Holder = Callable[[str], StoredKey | None]
 """Returns what a holder other than a Redis server has under a key; None if that isn't known."""
 
 

@@ -8,7 +8,7 @@ picks its controls in `rows`, from the rows and buttons here and from its own.
 from collections.abc import Mapping, Sequence
 from threading import Event as Flag
 from threading import Thread
-from typing import Any, ClassVar, Generic, Self, cast
+from typing import Any, ClassVar, Self, cast
 
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
@@ -20,7 +20,7 @@ from redislab.views.core.display import View
 from redislab.views.core.prompt import Prompt, owns_its_servers
 from redislab.views.core.recording import Json, Recorder, Recording
 from redislab.views.core.repairs import REPAIR, Damage, damage_of, repair
-from redislab.views.core.scenarios import AnyLab, Forks, ScenarioWatch
+from redislab.views.core.scenarios import Forks, ScenarioWatch
 from redislab.views.core.timed import Playback
 from redislab.views.core.watch import LabWatch
 from redislab.views.core.writers import writer_controls
@@ -28,7 +28,7 @@ from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT
 
 
-class LabView(View, Generic[AnyLab]):
+class LabView[AnyLab: Lab](View):
     """A view of a `LabWatch`, whose nodes and links the reader can break and repair.
 
     In `live` and `redis`, a thread samples a frame every quarter of a second until `close`. In
@@ -316,7 +316,7 @@ class LabView(View, Generic[AnyLab]):
         return self.watch.menu_actions if owns_its_servers(self.watch.lab) else ()
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
-        abilities = super()._abilities(live=live) | {
+        abilities: dict[str, Json] = super()._abilities(live=live) | {
             "actions": [*self._actions],
             "real_time": not self._steps_time,
             "menu": fault_menu.describe(self._actions),

@@ -12,15 +12,13 @@ in `live` and `redis`.
 import json
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, TypeAlias
+from typing import Any
 
 from redislab.i18n import ENGLISH, current_language
 from redislab.views.core.event_texts import event_texts
 from redislab.worlds.base import Event
 
-Json: TypeAlias = (
-    "bool | int | float | str | list[Json] | tuple[Json, ...] | dict[str, Json] | None"
-)
+type Json = bool | int | float | str | list[Json] | tuple[Json, ...] | dict[str, Json] | None
 
 FORMAT_VERSION = 1
 TIME_DIGITS = 6  # a microsecond: finer than anything a view can show

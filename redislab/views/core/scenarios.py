@@ -13,7 +13,7 @@ import re
 import warnings
 from collections.abc import Callable, Mapping
 from threading import Event as Flag
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, cast
 from weakref import WeakSet
 
 from redislab.i18n import tr, tr_noop
@@ -36,7 +36,6 @@ if TYPE_CHECKING:
     from redislab.labs.replication.lab import ReplicationLab
     from redislab.views.core.lab_view import LabView
 
-AnyLab = TypeVar("AnyLab", bound=Lab)
 
 SLOW_MOTION_STEP_SECONDS_MAX = 0.2  # a playback step at twice the normal speed
 IMPORT_SECONDS_MAX = 24 * 3600  # no control answers while an imported scenario is played
@@ -51,7 +50,7 @@ def first_poll(scenario: Scenario) -> float | None:
     return next((each.at for each in scenario.actions if each.do == "look"), None)
 
 
-class ScenarioWatch(LabWatch, Generic[AnyLab]):
+class ScenarioWatch[AnyLab: Lab](LabWatch):
     """A watch that can replay a recorded scenario up to any moment.
 
     Attributes:

@@ -18,15 +18,12 @@ import json
 from collections.abc import Callable, Mapping
 from functools import wraps
 from math import isfinite
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.recording import ROUNDING_SECONDS, Json
 from redislab.worlds.address_plans import DOCUMENTATION, LOOPBACK, current_plan, using_plan
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 # The versions differ only in the addresses of the labs that a view makes.
 ADDRESSES_BY_VERSION = {1: LOOPBACK, 2: DOCUMENTATION}
@@ -54,7 +51,7 @@ class Script:
         return json.dumps({"version": version, "made": self.init_args, **more, "steps": self.steps})
 
 
-def scripted(method: Callable[P, T]) -> Callable[P, T]:
+def scripted[**P, T](method: Callable[P, T]) -> Callable[P, T]:
     """Decorate a method so that each successful call is logged in its object's `script`."""
 
     @wraps(method)

@@ -1,12 +1,11 @@
 """The commands that a prompt suggests: which ones apply now, and which have done their job."""
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeAlias
 
 from redislab.labs.lab import Lab
 from redislab.labs.prompt.sessions import CliEntry, request_words
 
-Suggestion: TypeAlias = tuple[str, str]
+type Suggestion = tuple[str, str]
 """A node, and a command line for it."""
 
 _NAMES_A_NODE = frozenset({"REPLICAOF", "SLAVEOF", "CLUSTER MEET"})

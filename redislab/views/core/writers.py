@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm
@@ -46,8 +46,6 @@ _REMEDIES = {
     ),
 }
 _REFUSED_ADDRESS = re.compile(r"Error 111 connecting to (\S+):(\d+)")
-
-DirectLabT = TypeVar("DirectLabT", bound=DirectLab[Any])
 
 
 @dataclass(frozen=True)
@@ -202,7 +200,7 @@ def write_refusal(error: str) -> str:
     return join_sentences([refused, tr(remedy)])
 
 
-class WriterWatch(ScenarioWatch[DirectLabT]):
+class WriterWatch[DirectLabT: DirectLab[Any]](ScenarioWatch[DirectLabT]):
     """A watch that can start writing clients and check them for lost writes."""
 
     _spans_name_nodes = True

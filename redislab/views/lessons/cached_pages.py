@@ -4,7 +4,7 @@ Each change runs its remedy on a new simulated Redis, which starts with all four
 """
 
 from collections.abc import Callable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from redislab.caching.requests import DATABASE
 from redislab.i18n import join_sentences, tr, tr_noop, trc
@@ -15,7 +15,7 @@ from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, replay_script, scripted
 from redislab.views.diagrams import sequence  # noqa: F401  (registers the fallback)
 
-Remedy: TypeAlias = Callable[[Any], list[str]]
+type Remedy = Callable[[Any], list[str]]
 """Invalidates with a Redis client, and returns its commands as the diagram shows them."""
 
 _PRICES = (40, 35, 45, 30)  # of the kettle, in turn

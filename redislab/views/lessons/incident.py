@@ -136,7 +136,7 @@ class IncidentWatch(LabWatch):
             alert = tr("This is before you were paged.")
         else:
             alert = tr("This is before this view was opened.")
-        state = dashboard(samples) | {
+        state: dict[str, Json] = dashboard(samples) | {
             "phase": "earlier",
             "alert": alert,
             "left": self._seconds_left(time),

@@ -161,7 +161,8 @@ def _node_state(
     state = node.state if node.up or node.state != "running" else "silent"
     if not node.up:
         known = {} if before is None else asdict(before)
-        return NodeState(**{**known, "name": node.name, "state": state, "lag": None})
+        known.update(name=node.name, state=state, lag=None)
+        return NodeState(**known)
     if follower is None:
         offset = int(node.info.get("master_repl_offset", 0))
         return NodeState(node.name, state, "master", offset, node.keys)

@@ -34,7 +34,7 @@ MULTIPLES = (
 def crc64(data: bytes, crc: int = 0) -> int:
     """Return the checksum of `data`, continuing from the checksum `crc` of the earlier bytes."""
     if len(data) <= _SHORT_INPUT_BYTES and not crc:
-        return reduce(xor, map(getitem, _position_tables(len(data)), data), 0)
+        return reduce(xor, map(getitem, _position_tables(len(data)), data, strict=True), 0)
     for start in range(0, len(data), _BLOCK_BYTES):
         block = data[start : start + _BLOCK_BYTES] if len(data) > _BLOCK_BYTES else data
         if len(block) > _TABLE_INPUT_BYTES_MAX:

@@ -11,15 +11,12 @@ take many steps.
 """
 
 from collections.abc import Callable, Generator
-from typing import TypeVar
 
 from redislab.wire.rdb.crc64 import crc64
 from redislab.wire.rdb.faults import Fault, RdbError, truncated_data
 
-T = TypeVar("T")
-
 # A generator that yields while it waits for bytes, and returns the parsed value.
-Parsing = Generator[None, None, T]
+type Parsing[T] = Generator[None, None, T]
 
 
 class NeedData(Exception):  # noqa: N818 - not an error, but a request for more data
@@ -89,7 +86,7 @@ class Feed:
         self._waiting_bytes = 0
         self.needed = 1
 
-    def step(
+    def step[T](
         self, parse: Callable[[bytes, int], tuple[T, int]], truncation_fault: Fault | None = None
     ) -> Parsing[T]:
         """Run a parse function, waiting for more bytes as needed.

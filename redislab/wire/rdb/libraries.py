@@ -5,7 +5,6 @@ stored the engine and name separately; such a library is converted to the final 
 """
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from redislab.wire.rdb.faults import Fault, RdbError
 from redislab.wire.rdb.feed import Feed, Parsing
@@ -13,8 +12,6 @@ from redislab.wire.rdb.opcodes import Opcode
 from redislab.wire.rdb.strings import WriteString, read_length, read_string, string
 
 LIBRARY_OPCODES = frozenset({Opcode.FUNCTION, Opcode.FUNCTION_2})
-
-T = TypeVar("T")
 
 
 def read_library(feed: Feed, opcode: int) -> Parsing[bytes]:
@@ -33,7 +30,7 @@ def read_library(feed: Feed, opcode: int) -> Parsing[bytes]:
     return b"#!%b name=%b\n%b" % (engine, name, blob)
 
 
-def _read_library_part(
+def _read_library_part[T](
     feed: Feed, parse: Callable[[bytes, int], tuple[T, int]], part_name: str
 ) -> Parsing[T]:
     fault = Fault(0, f"Failed loading {part_name}")

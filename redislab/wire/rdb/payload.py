@@ -6,7 +6,7 @@ two bytes and the checksum of everything before it in eight, both little-endian.
 
 from collections.abc import Callable, Iterable
 from struct import Struct
-from typing import Any, TypeVar
+from typing import Any
 
 from redislab.wire.rdb.crc64 import crc64
 from redislab.wire.rdb.faults import Fault, RdbError
@@ -24,8 +24,6 @@ _SHORT_STRING_PAYLOAD_MAX = (1 << 6) + 2 + FOOTER_BYTES
 _FOOTER = Struct("<HQ")
 _OUR_VERSION = VERSION.to_bytes(_VERSION_BYTES, "little")
 _STRING_TYPE = Type.STRING
-
-T = TypeVar("T")
 
 
 def add_footer(body: bytes) -> bytes:
@@ -91,7 +89,7 @@ def _read_libraries(feed: Feed) -> Parsing[list[bytes]]:
     return found
 
 
-def _parse_complete(payload: bytes, parse: Callable[[Feed], Parsing[T]]) -> T:
+def _parse_complete[T](payload: bytes, parse: Callable[[Feed], Parsing[T]]) -> T:
     """Run a parser on a complete payload and return its result."""
     feed = Feed()
     feed.data = payload

@@ -18,7 +18,7 @@ from collections.abc import Callable, Coroutine
 from contextvars import Context, ContextVar, copy_context
 from copy import copy
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 from weakref import WeakSet
 
 from redislab.server.timers import after_reading, call_later
@@ -28,7 +28,6 @@ from redislab.worlds.tasks import cancel_tasks
 if TYPE_CHECKING:
     from redislab.worlds.real.routes import Routes
 
-T = TypeVar("T")
 
 # The longest wait for the loop thread to exit when it is closed.
 CLOSE_SECONDS_MAX = 5.0
@@ -291,7 +290,7 @@ class LoopThread:
         self._thread = threading.Thread(target=_run_loop, args=(self.loop,), name=name, daemon=True)
         self._thread.start()
 
-    def call(
+    def call[T](
         self,
         coroutine: Coroutine[Any, Any, T],
         owner: Owner | None = None,

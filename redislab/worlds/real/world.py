@@ -16,7 +16,7 @@ from pathlib import Path, PurePosixPath
 from random import Random
 from threading import Event as Flag
 from threading import Lock, Timer, current_thread
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn
 
 import redis
 import redis.asyncio
@@ -75,7 +75,6 @@ if TYPE_CHECKING:
 
     from redislab.worlds.sim.disk import SimDisk
 
-T = TypeVar("T")
 
 # The number of ports to try, since a port that looks free may be taken before it is bound.
 PORT_TRIES = 5
@@ -369,7 +368,7 @@ class RealWorld(CommonWorld[RealNode]):
 
     # -- time and code -------------------------------------------------------------------------
 
-    def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
+    def run[T](self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
         """Run a coroutine on the world's loop, and return its result.
 
         Raises:

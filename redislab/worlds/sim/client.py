@@ -18,7 +18,7 @@ import math
 from collections.abc import Callable, Iterable
 from contextvars import Context
 from random import Random
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import redis.asyncio
 from redis.backoff import AbstractBackoff
@@ -35,8 +35,6 @@ from redislab.worlds.sim.hosts import CURRENT_PROCESS, Process
 from redislab.worlds.sim.loop import SimLoop
 from redislab.worlds.sim.nesting import Wait
 from redislab.worlds.sim.threads import WAIT_SECONDS
-
-T = TypeVar("T")
 
 # redis-py's default backoff parameters.
 BACKOFF_BASE_SECONDS = 0.01
@@ -390,7 +388,7 @@ class SimRetry(Retry):
         # redis-py deep-copies the policy for each connection, but the driver must stay shared.
         return SimRetry(self._driver, *redis_adapter.policy_of(self))
 
-    def call_with_retry(
+    def call_with_retry[T](
         self,
         do: Callable[[], T],
         fail: Callable[..., Any],

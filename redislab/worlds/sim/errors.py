@@ -6,9 +6,6 @@ has the platform's value.
 """
 
 import errno
-from typing import TypeVar
-
-Failure = TypeVar("Failure", bound=OSError)
 
 _LINUX_ERRNOS = {
     errno.EAGAIN: (11, "Resource temporarily unavailable"),
@@ -19,7 +16,7 @@ _LINUX_ERRNOS = {
 }
 
 
-def os_error(kind: type[Failure], code: int, text: str = "") -> Failure:
+def os_error[Failure: OSError](kind: type[Failure], code: int, text: str = "") -> Failure:
     """Create an OSError with Linux's number and text in its message.
 
     Args:

@@ -58,7 +58,7 @@ class SimServer(asyncio.AbstractServer):
         self._loop = loop
         self._serving = False
         self._closed = False
-        self._open = 0
+        self._clients: dict[SimTransport, None] = {}
         self._waiters: list[asyncio.Future[None]] = []
         self.listeners: list[Listener] = []
 
@@ -90,8 +90,11 @@ class SimServer(asyncio.AbstractServer):
         self.start_accepting()
         try:
             await self._loop.create_future()
-        finally:
+        except asyncio.CancelledError:
             self.close()
+            self.close_clients()
+            await self.wait_closed()
+            raise
 
     def close(self) -> None:
         """Stop listening; accepted connections stay open."""
@@ -102,24 +105,37 @@ class SimServer(asyncio.AbstractServer):
         for listener in self.listeners:
             self._network.unlisten(listener)
         self.listeners.clear()
-        self.detach(0)
+        self._wake_waiters()
+
+    def close_clients(self) -> None:
+        """Close the accepted connections, after they have sent their buffers."""
+        for client in list(self._clients):
+            client.close()
+
+    def abort_clients(self) -> None:
+        """Close the accepted connections at once."""
+        for client in list(self._clients):
+            client.abort()
 
     async def wait_closed(self) -> None:
         """Wait until the server and all of its connections are closed."""
-        if self._closed and not self._open:
+        if self._closed and not self._clients:
             return
         waiter: asyncio.Future[None] = self._loop.create_future()
         self._waiters.append(waiter)
         await waiter
 
-    def attach(self) -> None:
-        """Increment the count of open connections."""
-        self._open += 1
+    def attach(self, client: SimTransport) -> None:
+        """Add an accepted connection."""
+        self._clients[client] = None
 
-    def detach(self, count: int = 1) -> None:
-        """Decrement the count of open connections, and wake `wait_closed` if it is done."""
-        self._open -= count
-        if self._closed and not self._open:
+    def detach(self, client: SimTransport) -> None:
+        """Remove a connection that has ended."""
+        del self._clients[client]
+        self._wake_waiters()
+
+    def _wake_waiters(self) -> None:
+        if self._closed and not self._clients:
             waiters, self._waiters = self._waiters, []
             for waiter in waiters:
                 if not waiter.done():

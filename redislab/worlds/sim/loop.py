@@ -30,7 +30,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator
 from contextvars import Context
 from random import Random
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 from weakref import WeakKeyDictionary
 
 from redislab.worlds import progress
@@ -47,7 +47,6 @@ from redislab.worlds.sim.waits import deadlock_report
 if TYPE_CHECKING:
     from redislab.worlds.sim.transport import SimTransport
 
-T = TypeVar("T")
 
 # After this many iterations at one instant, the clock advances anyway. Otherwise a task that polls
 # with `await asyncio.sleep(0)` would starve all timers.
@@ -281,7 +280,7 @@ class SimLoop(asyncio.BaseEventLoop):
         finally:
             self._run_contexts.remove(make_context)
 
-    def run_until_complete(self, future: Generator[Any, None, T] | Awaitable[T]) -> T:
+    def run_until_complete[T](self, future: Generator[Any, None, T] | Awaitable[T]) -> T:
         """Run until a future or coroutine is done, and return its result.
 
         Raises:
@@ -359,7 +358,7 @@ class SimLoop(asyncio.BaseEventLoop):
 
     # -- the asyncio loop interface -----------------------------------------------------------
 
-    def create_task(  # type: ignore[override]
+    def create_task[T](  # type: ignore[override]
         self,
         coro: Coroutine[Any, Any, T],
         *,
@@ -429,7 +428,7 @@ class SimLoop(asyncio.BaseEventLoop):
         """Return the numeric address and port, without a reverse lookup."""
         return sockaddr[0], str(sockaddr[1])
 
-    def run_in_executor(  # type: ignore[override]
+    def run_in_executor[T](  # type: ignore[override]
         self, executor: object, func: Callable[..., T], *args: Any
     ) -> asyncio.Future[T]:
         """Run a function synchronously, because a thread would make the order nondeterministic."""

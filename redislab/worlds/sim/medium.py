@@ -9,9 +9,6 @@ remains, plus some prefix of the pending changes.
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable
-from typing import Generic, TypeVar
-
-ChangeT = TypeVar("ChangeT")
 
 # Every five seconds, Linux writes back data that has been dirty for thirty
 # (dirty_writeback_centisecs, dirty_expire_centisecs).
@@ -19,7 +16,7 @@ WRITE_BACK_STEP_SECONDS = 5.0
 WRITE_BACK_STEPS = 6
 
 
-class WriteBackBuffer(ABC, Generic[ChangeT]):
+class WriteBackBuffer[ChangeT](ABC):
     """An object with pending changes that have not reached the medium.
 
     Attributes:

@@ -219,7 +219,7 @@ class SimTransport(_FlowControlMixin):
     ) -> None:
         """Start the server's protocol, when the program accepts it from the backlog."""
         self._server = server
-        server.attach()
+        server.attach(self)
         self._context = context
         protocol = context.run(factory)
         self._protocol = protocol
@@ -440,7 +440,7 @@ class SimTransport(_FlowControlMixin):
         if self._process is not None:
             self._process.transports.pop(self, None)
         if self._server is not None:
-            self._server.detach()
+            self._server.detach(self)
         elif self._is_client:
             self.network.release_port(self.local)
 

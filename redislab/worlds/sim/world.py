@@ -11,7 +11,7 @@ import contextlib
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from dataclasses import replace
 from random import Random
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import redis
 import redis.asyncio
@@ -69,7 +69,6 @@ from redislab.worlds.sim.work import Work, Worker
 if TYPE_CHECKING:
     from redislab.server import Environment
 
-T = TypeVar("T")
 
 # Every simulation begins at the same moment, in seconds since the epoch: 2025-01-01, 00:00 UTC.
 EPOCH = 1_735_689_600.0
@@ -370,7 +369,7 @@ class SimWorld(CommonWorld[_SimNode]):
 
     # -- time and code -------------------------------------------------------------------------
 
-    def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
+    def run[T](self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
         """Run a coroutine in virtual time and return its result.
 
         The coroutine is canceled if it does not finish or the run is interrupted.
@@ -509,7 +508,7 @@ class SimWorld(CommonWorld[_SimNode]):
         node.running = None
         node.disk.detach()
 
-    def _run_as(self, process: Process, coroutine: Coroutine[Any, Any, T]) -> T:
+    def _run_as[T](self, process: Process, coroutine: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine to completion in the context of a simulated process."""
         with contextlib.ExitStack() as stack:
             try:
@@ -630,7 +629,7 @@ async def _close_clients(clients: list[AnyClient]) -> None:
         await aclose_client(client)
 
 
-async def _run_with_timeout(coroutine: Coroutine[Any, Any, T], seconds: float) -> T:
+async def _run_with_timeout[T](coroutine: Coroutine[Any, Any, T], seconds: float) -> T:
     async with asyncio.timeout(seconds):
         return await coroutine
 

@@ -38,8 +38,6 @@ def test_bundle_has_no_catalogs():
 @pytest.mark.integration
 def test_the_bundle_runs_without_site_packages(tmp_path):
     names = bundle.distributions()
-    if sys.version_info < (3, 11, 3):  # redis-py needs it there, but not in the browser's Python
-        names.append("async-timeout")
     for name, content in (bundle.own_files(ROOT) | bundle.installed_files(names)).items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_bytes(content)

@@ -7,9 +7,9 @@ import io
 import json
 import lzma
 import struct
-import sys
 import tarfile
 import zipfile
+from compression import zstd
 from contextlib import suppress
 from itertools import product
 from random import Random
@@ -24,11 +24,6 @@ from redislab.caching.eviction import streams
 from redislab.caching.eviction import trace as trace_module
 from redislab.cli import main
 from redislab.wire.clitext import quote
-
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
 
 NAMES = ["user:1", "café", "{tag}:2", "cafè", "a" * 40 + "1", "a" * 40 + "2"]
 NUMBERS = [0, 1, 0, 2, 3, 1, 4, 5, 4, 0]

@@ -139,7 +139,9 @@ class Round:
         trials = [Trial(self) for _ in checks]
         async with deployment.client(LONG) as self.admin:
             await self.admin.initialize()
-            results = asyncio.gather(*map(Trial.run, trials, checks), return_exceptions=True)
+            results = asyncio.gather(
+                *map(Trial.run, trials, checks, strict=True), return_exceptions=True
+            )
             for trial in trials:
                 await trial.is_prepared.wait()
         await asyncio.to_thread(deployment.wait_for_replicas)

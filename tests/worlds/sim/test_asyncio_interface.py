@@ -72,6 +72,23 @@ def test_server_serves_from_start_until_canceled(run):
     run(scenario())
 
 
+@pytest.mark.parametrize("method", ["close_clients", "abort_clients"])
+def test_server_ends_the_connections_that_it_accepted(run, method):
+    async def scenario():
+        accepted = asyncio.Queue()
+        server = await asyncio.start_server(lambda _, x: accepted.put_nowait(x), "127.0.0.1", 0)
+        reader, writer = await asyncio.open_connection(*server.sockets[0].getsockname())
+        server_side = await accepted.get()
+        server.close()
+        getattr(server, method)()
+        await server.wait_closed()
+        assert server_side.is_closing()
+        assert await reader.read() == b""
+        writer.close()
+
+    run(scenario())
+
+
 def test_transport_describes_itself_and_switches_protocols(run):
     async def scenario():
         loop = asyncio.get_running_loop()

@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from functools import partial, wraps
 from inspect import signature
-from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Concatenate, Self, cast
 
 import redis
 
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from redislab.labs.lab import Lab, NodeRef
     from redislab.worlds.real.endpoint import Endpoint
 
-P = ParamSpec("P")
-T = TypeVar("T")
 
 SIDES = ("client", "replicas", "master")
 LATENCY_SECONDS_MAX = 60.0
@@ -80,7 +78,7 @@ class Fault(ExitStack):
         self.__exit__(*cast("Any", exception))
 
 
-def _through_the_lab(
+def _through_the_lab[**P, T](
     method: Callable[Concatenate[Faults, P], T],
 ) -> Callable[Concatenate[Faults, P], T]:
     """Make a method of `Faults` one action of the lab, as its row in the table describes it."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 from weakref import proxy
 
 import redis
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from redislab.labs.lab import Lab
     from redislab.labs.sentinel.containers import Orchestrator
 
-LabT_co = TypeVar("LabT_co", bound="Lab", covariant=True)
 Condition = Callable[[], bool]
 
 # In real time, a Sentinel that stalls for two seconds stops acting for 30.
@@ -29,7 +28,7 @@ FAST_POLL_SECONDS = 0.02
 _CATCH_UP_SECONDS = 2.0
 
 
-class Roles(Generic[LabT_co]):
+class Roles[LabT: Lab]:
     """The roles of independent servers, and the base class for labs with replicas or proxies.
 
     A scenario doesn't record these methods. It does record those of `lab.faults`.
@@ -44,8 +43,9 @@ class Roles(Generic[LabT_co]):
     is_replicated: ClassVar[bool] = False
     redirects_clients: ClassVar[bool] = False
 
-    def __init__(self, lab: LabT_co) -> None:
-        self.lab = cast("LabT_co", proxy(lab))  # a lab closes when its last reference is dropped
+    def __init__(self, lab: LabT) -> None:
+        # A proxy, because a lab closes when its last reference is dropped.
+        self.lab: Final = cast("LabT", proxy(lab))
         self.undo_error = ""
 
     @property
