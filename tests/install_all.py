@@ -26,9 +26,7 @@ from tests.prerequisites import is_required
 from tests.programs import node_problem
 from tests.sheets.nbgrader_course import NBGRADER
 from tests.versions import packages as servers
-from tests.versions import redis_py
 from tests.versions.green_threads import GREEN_THREADS
-from tests.versions.old_kernel import OLD_KERNEL
 
 
 class Step(NamedTuple):
@@ -56,9 +54,6 @@ def steps() -> Iterator[Step]:
         yield step("tests/examples", examples.installation(example))
     for name in servers.CI_SERVERS if os.environ.get("CI") else [servers.REFERENCE]:
         yield Step(name, "tests", partial(servers.install, name))
-    for release in redis_py.RELEASES:
-        yield step("tests/versions", redis_py.installation(release))
-    yield step("tests/versions", OLD_KERNEL)
     yield step("tests/testing", GREEN_THREADS)
     yield step("tests/sheets", NBGRADER)
     yield step("tests/browser", RUNTIME)
