@@ -35,28 +35,12 @@ settings.load_profile("seeded")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    # With Python's default of 700, the collector would keep rescanning the same live objects.
+    # With Python's default, the collector would keep rescanning the same live objects.
     gc.set_threshold(20_000)
     # A process that a script starts in the background ignores SIGINT. The programs that tests start
     # would inherit that, and tests could not stop them with SIGINT.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport() -> Iterator[None]:
-    """Pause the garbage collector while pytest parses source code to describe a failure.
-
-    In Python 3.11, a finalizer that formats a traceback in the middle of `ast.parse` makes it raise
-    SystemError (python/cpython#106905), and an error in this hook aborts the whole run.
-    """
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        return (yield)
-    finally:
-        if was_enabled:
-            gc.enable()
 
 
 @pytest.hookimpl(tryfirst=True)

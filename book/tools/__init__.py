@@ -5,11 +5,11 @@ A module that is run by its name or its path stays in this folder, because guide
 - `build.py` builds the site, and `serve.py` serves it. While lessons are running, the server adds
   `building.js` to its responses, so the site's files never contain that script.
 - `editions.py` writes a language's pages and notebooks, and `minutes.py` estimates reading times.
-- `optimized_python.py` and `install.py` set up `.venv`, so they use only the standard library.
+- `install.py` fills `.venv`, so it uses only the standard library.
 - `shell_functions.py` joins the runbooks' shell functions into their download, and
   `shell_code.py` finds their definitions and calls.
 - `picture.py` records the READMEs' animation, in the browser that `chromium.py` starts.
-- `node.py` provides Node.js, `jslint.py` checks the JavaScript, and `kernel_startup.py` runs in
+- `node.py` checks for Node.js, `jslint.py` checks the JavaScript, and `kernel_startup.py` runs in
   each kernel of JupyterLab.
 
 The parts of a build share `lessons.py` (the table of contents), `solutions.py` (a lesson's folded

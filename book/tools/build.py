@@ -28,7 +28,7 @@ from pathlib import Path
 
 from book.tools.editions import Edition, chosen_editions, write_project
 from book.tools.lessons import WORLDS, Lesson, LessonError, available_worlds, lessons
-from book.tools.node import NodeError, prepare_lessons, program_folders, provide
+from book.tools.node import node_problem, prepare_lessons, program_folders
 from book.tools.running.execute import Run
 from book.tools.running.runner import LessonRunner
 from book.tools.running.schedule import Job
@@ -113,7 +113,7 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     served_site = ServedSite(sites[0], options.port, terminal) if options.serve else None
     if served_site:
         served_site.show_welcome_page()
-    node_problem = _provide_node(root, terminal)
+    node_problem = _check_node(root, terminal)
     labs = served_site.start_labs(english) if served_site else None
     problems: list[str] = []
     updates = []
@@ -191,16 +191,13 @@ def _wait_for_interrupt(terminal: Terminal) -> None:
         terminal.write_line("\nStopped.")
 
 
-def _provide_node(root: Path, terminal: Terminal) -> str:
-    """Put Node.js on the PATH of the kernels and the labs' build; return why that failed, or ""."""
+def _check_node(root: Path, terminal: Terminal) -> str:
+    """Report and return why the lessons and the labs' build lack Node.js, or return ""."""
     if not (root / "book" / "alive").exists() and not any(program_folders(root)):
         return ""
-    try:
-        provide(report=terminal.write_line)
-    except NodeError as problem:
-        terminal.write_line(str(problem))
-        return str(problem)
-    return ""
+    if problem := node_problem():
+        terminal.write_line(problem)
+    return problem
 
 
 def _in_background[T](work: Callable[[], T]) -> Future[T]:

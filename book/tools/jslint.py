@@ -25,7 +25,7 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from book.tools.node import LINT_REQUIREMENT, ROOT, NodeError, install, provide
+from book.tools.node import ROOT, NodeError, install, node_problem
 from redislab import paths
 
 LINT_FOLDER = ROOT / "lint"
@@ -54,7 +54,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options = parser.parse_args(arguments)
     root = options.root.resolve()
     try:
-        provide(LINT_REQUIREMENT)
         packages = install_packages()
     except NodeError as problem:
         print(f"JavaScript cannot be checked. {problem}", file=sys.stderr)
@@ -112,6 +111,8 @@ def environment(name: str, text: str) -> str:
 
 def install_packages() -> Path:
     """Install the checkers and the website's packages, and return the folder of the latter."""
+    if problem := node_problem():
+        raise NodeError(problem)
     packages = ROOT / "_build" / "lint"
     packages.mkdir(parents=True, exist_ok=True)
     for name in ("package.json", "package-lock.json"):

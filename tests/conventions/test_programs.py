@@ -22,7 +22,6 @@ PLATFORM_OR_VERSION = re.compile(
 )
 OTHER_SKIPS = {
     "tests/prerequisites.py": "is the one way",
-    "tests/book/website/test_parser_race.py": "a Python without the bug",
     "tests/labs/faults/test_counts.py": "a case that doesn't apply",
     "tests/persistence/test_file_compatibility.py": "a case that doesn't apply",
     "tests/versions/test_clusters.py": "a case that doesn't apply",

@@ -1,7 +1,6 @@
 """Assemble the sources for Jupyter Book, build them, and publish the site. Start with `site.py`.
 
-`pages.py` keeps Sphinx running between lessons, and `parser_race.py` works around a bug of Python
-3.11 in the steps that run in parallel. `edition_settings.py` writes an edition's settings,
+`pages.py` keeps Sphinx running between lessons. `edition_settings.py` writes an edition's settings,
 `redirects.py` the pages at old URLs, `splits.py` what has moved between lessons, `manifest.py` the
 list of files for offline use, and `search_index.py` the sections that the search ranks.
 `comments.py` makes the views' scripts smaller.

@@ -53,7 +53,6 @@ from book.tools.website import manifest
 from book.tools.website.comments import without_comments
 from book.tools.website.edition_settings import EDITION_SCRIPT, book_title, settings_files
 from book.tools.website.pages import SphinxProcess
-from book.tools.website.parser_race import retry_on_parser_race
 from book.tools.website.redirects import redirect_pages
 from book.tools.website.search_index import search_index, word_lists
 from book.tools.website.splits import splits_script
@@ -169,7 +168,6 @@ class Site:
         if self._sphinx:
             self._sphinx.close()
 
-    @retry_on_parser_race
     def update(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:
         """Update the website from these runs, and return the problems found in its pages.
 
@@ -196,7 +194,6 @@ class Site:
             self._state_file.write_text(f"{config_digest} {source_digest}", encoding="utf-8")
         return problems + list(dict.fromkeys(self._warnings))
 
-    @retry_on_parser_race
     def add_labs(self) -> str:
         """Build and publish the runtime for labs, which only the English edition has.
 
