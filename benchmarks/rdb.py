@@ -226,6 +226,6 @@ def _run_script(code: str, *arguments: str) -> float:
     if "No module named 'rdbtools'" in done.stderr:
         raise servers.MissingError("rdbtools-tikon93 is not installed (extra bench)")
     if "No module named 'lzf'" in done.stderr:
-        raise servers.MissingError("python-neo-lzf is not installed (extra fast)")
+        raise servers.MissingError("python-neo-lzf is not installed (make lzf)")
     done.check_returncode()
     return float(done.stdout.split()[-1])

@@ -1,8 +1,8 @@
 """Pytest plugin that gives tests the programs that their marks name (`prerequisites.py`).
 
-Our programs answer as Redis 7.0 does, and our scripts need a recent Node.js. With another version, a
-test with the mark `redis` or `node` would fail although nothing is wrong. `make programs` installs
-Redis 7.0 from conda-forge (`install_all.py`). Without `micromamba`, its tests are skipped.
+Our programs answer as Redis 7.0 does, and our scripts need a recent Node.js. With another
+version, a test with the mark `redis` or `node` would fail although nothing is wrong. `make
+programs` installs Redis 7.0 from conda-forge. Without `micromamba`, its tests are skipped.
 """
 
 import os

@@ -6,6 +6,7 @@ not where they are made up, because cache code derives keys of its own, such as 
 
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from itertools import batched
 from secrets import token_hex
 from typing import Any, NamedTuple
 
@@ -107,8 +108,8 @@ class Keyspace:
     def expire(self, client: Any, db: int) -> None:
         """Give a TTL to the keys that a master serves and that have none."""
         keys = sorted(self.unexpiring[db])
-        for start in range(0, len(keys), _BATCH_SIZE):
-            batch, pipeline = keys[start : start + _BATCH_SIZE], client.pipeline(transaction=False)
+        for batch in batched(keys, _BATCH_SIZE, strict=False):
+            pipeline = client.pipeline(transaction=False)
             for key in batch:
                 pipeline.ttl(key)
             ttls = zip(batch, pipeline.execute(raise_on_error=False), strict=True)
@@ -151,8 +152,7 @@ def _confined_methods(base: Any) -> dict[str, Callable[..., Any]]:
     def with_renamed_keys(method: Callable[..., Any]) -> Callable[..., Any]:
         return lambda self, *keys: method(self, *map(self.keyspace.name, keys))
 
-    names = (name for name in _METHODS_WITH_ONLY_KEYS if hasattr(base, name))
-    renaming = {name: with_renamed_keys(getattr(base, name)) for name in names}
+    renaming = {name: with_renamed_keys(getattr(base, name)) for name in _METHODS_WITH_ONLY_KEYS}
     return {"execute_command": execute_command, "pipeline": pipeline, **renaming}
 
 

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from itertools import islice
+from itertools import batched, islice
 from random import Random
 from typing import TYPE_CHECKING, Any, Self, cast
 
@@ -476,8 +476,7 @@ class Application:
                 await asyncio.sleep(_POLL_SECONDS)
 
     async def _warm(self, keys: list[str]) -> None:
-        for first in range(0, len(keys), _WARMUP_BATCH_SIZE):
-            batch = keys[first : first + _WARMUP_BATCH_SIZE]
+        for batch in batched(keys, _WARMUP_BATCH_SIZE, strict=False):
             reads = [Request(0, "get", key, self.lab.now) for key in batch]
             begin = self._handler.begin
             tasks = [begin(read, _WARMUP_TIMEOUT_SECONDS, is_warmup=True) for read in reads]

@@ -5,7 +5,7 @@ checks itself, in one of two ways, and only inside `Watchdog.watching`:
 
 - In the main thread, a CPU timer sends SIGVTALRM. That also interrupts a regular expression.
 - Without signals, as in the browser or another thread, `sys.monitoring` reports the calls and jumps
-  of the reader's code. That needs Python 3.12.
+  of the reader's code.
 
 Neither interrupts a call that blocks, or compiled code that never checks for signals.
 """
@@ -29,7 +29,6 @@ _CHECKS_PER_SPIN = 40
 # An exception that arrives in the middle of these could leave a node or a connection half updated.
 _UNINTERRUPTIBLE = frozenset({"asyncio", "redis", "redislab"})
 _DEBUGGERS = frozenset({"bdb", "pdb", "pydevd", "_pydevd_bundle"})
-_monitoring: Any = getattr(sys, "monitoring", None)
 _TOOL_IDS = (4, 3)  # those that Python doesn't reserve for a debugger, profiler or the like
 
 
@@ -73,7 +72,7 @@ class Watchdog:
             stack.push(self._tracing)
             if _can_use_timer():
                 stack.enter_context(_cpu_timer())
-            elif _monitoring is not None:
+            else:
                 stack.enter_context(_monitor.monitoring(self.codes))
             yield
 
@@ -137,7 +136,7 @@ def force_close(coroutine: Any) -> None:
     """
 
     def leave(current: FrameType) -> None:
-        # Python 3.14 first reports the line of the `await` again, which is still inside the `try`.
+        # Python first reports the line of the `await` again, which is still inside the `try`.
         if current.f_lineno != waiting_line:
             raise GeneratorExit
 
@@ -249,7 +248,7 @@ class _Monitor:
             if not self._watched:
                 self._claim_tool()
             self._watched.append(own)
-            self._set_events(own, _monitoring.events.JUMP | _monitoring.events.PY_START)
+            self._set_events(own, sys.monitoring.events.JUMP | sys.monitoring.events.PY_START)
         try:
             yield
         finally:
@@ -258,22 +257,22 @@ class _Monitor:
                 self._set_events(own.difference(*self._watched), 0)
                 if not self._watched and self._tool is not None:
                     self._register(None)
-                    _monitoring.free_tool_id(self._tool)
+                    sys.monitoring.free_tool_id(self._tool)
 
     def _claim_tool(self) -> None:
-        self._tool = next((each for each in _TOOL_IDS if not _monitoring.get_tool(each)), None)
+        self._tool = next((each for each in _TOOL_IDS if not sys.monitoring.get_tool(each)), None)
         if self._tool is not None:
-            _monitoring.use_tool_id(self._tool, "redislab")
+            sys.monitoring.use_tool_id(self._tool, "redislab")
             self._register(_on_event)
 
     def _register(self, callback: Callable[..., None] | None) -> None:
-        for event in (_monitoring.events.JUMP, _monitoring.events.PY_START):
-            _monitoring.register_callback(self._tool, event, callback)
+        for event in (sys.monitoring.events.JUMP, sys.monitoring.events.PY_START):
+            sys.monitoring.register_callback(self._tool, event, callback)
 
     def _set_events(self, codes: Iterable[CodeType], events: int) -> None:
         if self._tool is not None:
             for code in codes:
-                _monitoring.set_local_events(self._tool, code, events)
+                sys.monitoring.set_local_events(self._tool, code, events)
 
 
 _monitor = _Monitor()

@@ -295,7 +295,7 @@ class _Runner:
     def _reports(self, schedules: Sequence[Schedule]) -> Iterator[Report]:
         """Run the schedules, in parallel if possible, and yield each report when it is ready."""
         options = self.options
-        jobs = options.jobs or os.cpu_count() or 1
+        jobs = options.jobs or os.process_cpu_count() or 1
         if options.world != "sim" or jobs == 1 or len(schedules) == 1:
             for schedule in schedules:
                 yield run_schedule(schedule, options.world, options.journal)

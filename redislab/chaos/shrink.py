@@ -7,6 +7,7 @@ minimal. A fault whose repair was removed lasts until the end of the schedule, w
 
 from collections.abc import Callable
 from dataclasses import replace
+from itertools import batched
 
 from redislab.chaos.schedule import Schedule
 
@@ -29,7 +30,7 @@ def shrink(
     runs = 0
     while len(kept_indexes) > 1 and runs < runs_max:
         size = -(-len(kept_indexes) // parts)
-        pieces = [kept_indexes[begin : begin + size] for begin in range(0, len(kept_indexes), size)]
+        pieces = list(batched(kept_indexes, size, strict=False))
         for piece in pieces:
             rest = [place for place in kept_indexes if place not in piece]
             runs += 1

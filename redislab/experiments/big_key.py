@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import batched
 from typing import Any, Literal, Self
 
 import redis
@@ -128,8 +129,7 @@ def _time_migration(source_lab: SingleLab, target_lab: SingleLab) -> tuple[float
 
 def _fill_commands(kind: ValueType, elements: int) -> Iterator[list[Any]]:
     """Yield the commands that create the key."""
-    for begin in range(0, elements, _ELEMENTS_PER_COMMAND):
-        numbers = range(begin, min(elements, begin + _ELEMENTS_PER_COMMAND))
+    for numbers in batched(range(elements), _ELEMENTS_PER_COMMAND, strict=False):
         names = [f"{number:0{ELEMENT_BYTES}d}" for number in numbers]
         if kind == "list":
             yield ["RPUSH", BIG_KEY_NAME, *names]

@@ -21,6 +21,7 @@ import sys
 from collections.abc import Callable
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
+from itertools import batched
 from pathlib import Path
 from statistics import median
 from typing import Any, Self
@@ -204,8 +205,7 @@ def _fill(lab: ClusterLab, slots: int, keys: int, members: int) -> None:
         pipe.execute()
     large = next(f"board:{n}" for n in range(10**6) if key_slot(f"board:{n}".encode()) < slots)
     client = nodes[names[key_slot(large.encode())]]
-    for begin in range(0, members, _MEMBERS_PER_COMMAND):
-        batch = range(begin, min(begin + _MEMBERS_PER_COMMAND, members))
+    for batch in batched(range(members), _MEMBERS_PER_COMMAND, strict=False):
         client.zadd(large, {f"player:{number}": number for number in batch})
 
 

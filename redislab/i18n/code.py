@@ -227,12 +227,6 @@ def _translate_literal(
     separator = "\n" + " " * column
     if isinstance(node, ast.Constant):
         return separator.join(map(_quoted, parts))
-    if any(re.search(r'["\\]', _field_source(each)) for each in template.fields.values()):
-        # Before Python 3.12, an f-string cannot hold these characters in an expression.
-        values = (
-            f"{name}={ast.unparse(_f_string(each))}" for name, each in template.fields.items()
-        )
-        return f"{_quoted(text)}.format({', '.join(values)})"
 
     def expression(found: re.Match[str]) -> str:
         return _field_source(template.fields[found[1]]) if found[1] else found[0]
@@ -258,11 +252,6 @@ def _translate_nested(expression: ast.expr, translate: Translate) -> bool:
                 node.values = [ast.FormattedValue(other, -1, None)]
         changed = True
     return changed
-
-
-def _f_string(field: ast.FormattedValue) -> ast.expr:
-    is_plain = field.conversion == -1 and field.format_spec is None
-    return field.value if is_plain else ast.JoinedStr([field])
 
 
 def _field_source(field: ast.FormattedValue) -> str:

@@ -2,9 +2,9 @@
 
 import inspect
 import sys
+from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from traceback import extract_tb
-from types import ModuleType
 
 from redislab import paths
 from redislab.incidents.catalog import find_incident
@@ -34,9 +34,11 @@ def load_incident(name_or_path: str) -> type[Incident]:
         raise ValueError(f"can't read {path}: {error.strerror}") from None
     if b"\0" in source:
         raise ValueError(f"{path} has null bytes, as a file in UTF-16 does. Save it as UTF-8.")
-    module = sys.modules[_MODULE_NAME] = ModuleType(_MODULE_NAME)  # dataclasses look it up there
-    module.__file__, module.__package__ = str(path), ""
+    spec = spec_from_file_location(_MODULE_NAME, path)
+    assert spec is not None
+    module = sys.modules[_MODULE_NAME] = module_from_spec(spec)  # dataclasses look it up there
     try:
+        # Not `exec_module`, whose cached bytecode can miss an edit made within a second.
         exec(compile(source, path, "exec", dont_inherit=True), vars(module))  # noqa: S102
     except (Exception, SystemExit) as error:
         raise ValueError(_describe(error, str(path))) from error

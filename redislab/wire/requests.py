@@ -40,7 +40,6 @@ _find_resp3_line = re.compile(rb"\n[=~>]").search
 _find_map_header = re.compile(rb"%[0-9]+\r").search
 _find_attribute_header = re.compile(rb"\|[0-9]+\r").search
 # Inline requests without quotes or unusual whitespace, which a plain split parses correctly.
-# The group must not be possessive: before Python 3.11.5, that also matches an incomplete last line.
 _PLAIN_INLINE = re.compile(rb"(?:[\w :.,/@=+\-]*+\r?\n)+").fullmatch
 # A sentinel integer, which no request contains. If hiredis returns it, it consumed the whole chunk.
 END_MARK = b":1\r\n"

@@ -1,8 +1,7 @@
 """Pace asyncio tasks, and cancel them reliably.
 
-A task can miss a cancellation: in Python 3.11, `asyncio.wait_for` swallows it if the result arrives
-at the same moment. redis-py wraps each write in `wait_for`, so a client's loop can keep running
-after `cancel`, and code that waits for it would hang.
+A task can miss a cancellation, because a library or a reader's code may catch it. A client's loop
+then keeps running after `cancel`, and code that waits for it would hang.
 """
 
 import asyncio

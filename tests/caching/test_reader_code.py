@@ -150,7 +150,7 @@ def lab(request, monkeypatch):
 
 
 # A live lab's thread gets no signals, so it needs `sys.monitoring`.
-@pytest.fixture(params=["sim", "live"] if sys.version_info >= (3, 12) else ["sim"])
+@pytest.fixture(params=["sim", "live"])
 def interruptible_lab(request, monkeypatch):
     monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
     with SingleLab(request.param) as lab:
@@ -302,25 +302,6 @@ def test_blocked_lab_closes(world, monkeypatch):
     assert not threads[0].is_alive()
 
 
-@pytest.mark.integration
-@pytest.mark.skipif(sys.version_info >= (3, 12), reason="there, the loop is interrupted")
-def test_loop_in_a_live_lab_is_reported(monkeypatch):
-    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.1)
-    release = threading.Event()
-
-    async def get(cache, db, key):
-        while not release.is_set():
-            pass
-
-    with SingleLab("live") as lab:
-        try:
-            with pytest.raises(ApplicationError, match="Look for an endless loop"):
-                Application(lab, get).play([Arrival(0, "get", "product:1")])
-        finally:
-            release.set()
-        until(lambda: is_responsive(lab))
-
-
 @needs_signals
 def test_catastrophic_regular_expression_is_interrupted_in_a_simulation(monkeypatch):
     monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
@@ -356,7 +337,6 @@ def test_application_is_stopped_although_another_shares_its_code(interruptible_l
         second.play([Arrival(0, "get", "product:1")])
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="needs sys.monitoring")
 def test_loop_is_interrupted_in_a_simulation_outside_the_main_thread(monkeypatch):
     monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
 

@@ -3,6 +3,7 @@
 import ast
 import inspect
 import re
+from annotationlib import Format, get_annotations
 from dataclasses import dataclass
 from functools import cache, cached_property
 from importlib import import_module
@@ -41,8 +42,8 @@ class Member:
     def annotation(self) -> str:
         """The source text of the attribute's type or of the function's return type."""
         if self.function is None:
-            return annotation_text(inspect.get_annotations(self.owner).get(self.name, ""))
-        return annotation_text(inspect.get_annotations(self.function).get("return", ""))
+            return annotation_texts(self.owner).get(self.name, "")
+        return annotation_texts(self.function).get("return", "")
 
 
 @cache
@@ -63,7 +64,7 @@ def members(cls: type) -> list[Member]:
     found: dict[str, Member] = {}
     for owner in filter(is_ours, reversed(cls.__mro__)):
         assigned = [name for name in _instance_attributes(owner) if name not in found]
-        for name in [*assigned, *inspect.get_annotations(owner), *vars(owner)]:
+        for name in [*assigned, *annotation_texts(owner), *vars(owner)]:
             if not name.startswith("_"):
                 found[name] = Member(name, owner, vars(owner).get(name))
     return [found[name] for name in sorted(found)]
@@ -81,6 +82,7 @@ def definitions(module: str) -> dict[str, ast.stmt]:
                 | ast.ClassDef(name=name)
                 | ast.Assign(targets=[ast.Name(id=name)])
                 | ast.AnnAssign(target=ast.Name(id=name))
+                | ast.TypeAlias(name=ast.Name(id=name))
             ) if not name.startswith("_"):
                 found[name] = node
     return found
@@ -100,12 +102,9 @@ def syntax_tree(module: str) -> ast.Module:
     return ast.parse(inspect.getsource(import_module(module)))
 
 
-def annotation_text(annotation: object) -> str:
-    """Return an annotation as source text, whether or not it was evaluated."""
-    if isinstance(annotation, str):
-        return annotation
-    text = getattr(annotation, "__forward_arg__", None) or inspect.formatannotation(annotation)
-    return re.sub(r"\b(?:redislab|collections)(?:\.\w+)*\.(?=[A-Z])", "", text)
+def annotation_texts(owner: Any) -> dict[str, str]:
+    """Return the annotations of a class or a function as source text, without evaluating them."""
+    return get_annotations(owner, format=Format.STRING)
 
 
 def class_named(module: str, name: str) -> type | None:

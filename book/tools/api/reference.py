@@ -9,6 +9,7 @@ the other classes that have it link there.
 import ast
 import inspect
 import sys
+from annotationlib import Format
 from collections.abc import Iterator
 from enum import Enum
 from functools import cache
@@ -184,13 +185,13 @@ class _Writer:
         self, name: str, function: Any, *, bound: bool, returns: bool
     ) -> tuple[str, list[str]]:
         """Return a signature with linked types, and the option that keeps a short one on a line."""
-        signature = inspect.signature(function)
+        signature = inspect.signature(function, annotation_format=Format.STRING)
 
         def render(*, linked: bool) -> str:
             def annotation_source(annotation: object) -> object:
                 if annotation is signature.empty:
                     return annotation
-                text = public.annotation_text(annotation)
+                text = str(annotation)
                 return _Source(self._linked(text, function.__module__) if linked else text)
 
             parameters = [

@@ -5,7 +5,6 @@ event: a lesson has finished, or the pages have been updated.
 """
 
 import os
-import sys
 import threading
 import time
 from collections import Counter
@@ -235,7 +234,7 @@ class LessonRunner:
 
 def _core_count() -> int:
     """Return the number of cores that this process may use."""
-    return len(os.sched_getaffinity(0)) if sys.platform == "linux" else os.cpu_count() or 1
+    return os.process_cpu_count() or 1
 
 
 def _format_lesson_count(count: int) -> str:

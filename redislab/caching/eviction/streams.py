@@ -4,7 +4,7 @@ import io
 import re
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from importlib import import_module
 from typing import IO, Any
@@ -260,17 +260,11 @@ def _reporting_damage(packing: str) -> Iterator[None]:
 
 
 def _decompressor(packing: str) -> Any:
-    names = {"xz": ["lzma"], "zstd": ["compression.zstd", "backports.zstd"]}.get(packing, [packing])
-    for name in names:
-        with suppress(ImportError):
-            return import_module(name)
-    cause = tr_noop("this Python can't read {packing} files. Unpack the file first")
-    if packing == "zstd":
-        cause = tr_noop(
-            "this Python can't read {packing} files. Unpack the file first, or run: pip install"
-            " backports.zstd"
-        )
-    raise TraceError(cause, packing=packing)
+    try:
+        return import_module(f"compression.{'lzma' if packing == 'xz' else packing}")
+    except ImportError:  # each is optional in a build of Python
+        cause = tr_noop("this Python can't read {packing} files. Unpack the file first")
+        raise TraceError(cause, packing=packing) from None
 
 
 def _is_data_file(name: str) -> bool:

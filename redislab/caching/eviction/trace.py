@@ -84,8 +84,8 @@ def read_trace(
     The file may hold MONITOR output, a key per line, a table (with commas, tabs, semicolons, bars
     or spaces), a JSON object per line, binary 32-bit or 64-bit keys of either byte order, or
     libCacheSim's oracleGeneral records. If text isn't UTF-8, its encoding is guessed, and a note
-    says so. The file may be packed with gzip, bz2, xz, zip, tar or zstd, which before Python 3.14
-    needs the `backports.zstd` package. Only a tarball may be inside another of these.
+    says so. The file may be packed with gzip, bz2, xz, zip, tar or zstd. Only a tarball may be
+    inside another of these.
     A control character, such as NUL or Hive's Ctrl-A, may replace the line ends, and any but NUL
     may separate columns.
 

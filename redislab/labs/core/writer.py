@@ -11,6 +11,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
+from itertools import batched
 from typing import TYPE_CHECKING, Any
 
 import redis
@@ -172,6 +173,6 @@ def mget_in_batches(client: redis.Redis, keys: Sequence[str]) -> list[Any]:
     reader: Any = client
     return [
         value
-        for begin in range(0, len(keys), _MGET_BATCH_SIZE)
-        for value in reader.mget(keys[begin : begin + _MGET_BATCH_SIZE])
+        for batch in batched(keys, _MGET_BATCH_SIZE, strict=False)
+        for value in reader.mget(list(batch))
     ]

@@ -5,7 +5,6 @@ exception class and return type is redis-py's own. Nothing here needs threads or
 """
 
 import builtins
-import dis
 import math
 import sys
 from collections.abc import Callable, Iterator
@@ -22,7 +21,6 @@ from redis.retry import Retry
 from redislab.caching.references import ReaderCode
 from redislab.i18n import tr
 from redislab.sheets.bridge.messages import (
-    ENDLESS_LOOP_MESSAGE,
     LimitExceededError,
     Message,
     describe_error,
@@ -48,8 +46,6 @@ LINES_MAX = 5_000_000
 _SPIN_READS = 200
 _SPIN_SECONDS = 0.02
 _SEND_CHUNK_BYTES = 500_000
-# Python 3.11 compiles a one-line `while True: pass` to this, and reports no lines for it.
-_SELF_JUMP_BYTECODE = bytes((dis.opmap["JUMP_BACKWARD"], 1))
 
 
 def call(
@@ -161,16 +157,8 @@ class _Run:
 
     def trace(self, frame: FrameType, event: str, _: Any) -> Any:
         """Count the student's lines. Unlike a timer, this gives the same result everywhere."""
-        if event == "call":
-            if not _is_student_code(frame.f_globals, self._namespace):
-                return None
-            if _SELF_JUMP_BYTECODE in frame.f_code.co_code:
-                frame.f_trace_opcodes = True
-        elif event == "opcode" and frame.f_code.co_code.startswith(
-            _SELF_JUMP_BYTECODE, frame.f_lasti
-        ):
-            self.stopped = tr(ENDLESS_LOOP_MESSAGE)
-            raise LimitExceededError(self.stopped)
+        if event == "call" and not _is_student_code(frame.f_globals, self._namespace):
+            return None
         if event == "line":
             self._lines += 1
             if self._lines > LINES_MAX and not self.stopped:

@@ -5,7 +5,7 @@ import os
 import sys
 from pathlib import Path
 
-from redislab import paths, redis_adapter
+from redislab import paths
 from redislab.i18n import ENGLISH, languages
 from redislab.sheets.cli.command_grade import grade_class
 from redislab.sheets.cli.command_make import answers, list_sheets, make
@@ -73,9 +73,8 @@ def main(argv: list[str]) -> int:
         parser.print_help()
         return 0
     try:
-        redis_adapter.require("an exercise sheet")
         code: int = options.action(options)
-    except (PrintingError, ValueError, redis_adapter.RedisPyTooOldError) as problem:
+    except (PrintingError, ValueError) as problem:
         sys.stderr.write(f"redislab sheets: {problem}\n")
         return 2
     except OSError as problem:
@@ -195,7 +194,7 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "--jobs",
         type=int,
-        default=os.cpu_count() or 1,
+        default=os.process_cpu_count() or 1,
         metavar="N",
         help="how many notebooks to grade at once (default: one per core)",
     )

@@ -75,7 +75,7 @@ class StudentSheets:
 
         left = [each for each in students if each not in self._values]
         progress = Progress("tested", len(left))
-        with ThreadPoolExecutor(os.cpu_count()) as pool:  # each waits for a process
+        with ThreadPoolExecutor(os.process_cpu_count()) as pool:  # each waits for a process
             for student, values in zip(left, pool.map(find, left), strict=True):
                 self._values[student] = values
                 progress.step()

@@ -9,7 +9,6 @@
 imitate these patterns, so only the leftmost match in a path counts.
 """
 
-import os
 import re
 import unicodedata
 from collections import defaultdict
@@ -17,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
-from itertools import pairwise, product
+from itertools import pairwise, product, takewhile
 
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
@@ -366,7 +365,8 @@ class Directory:
         """Identify the uploaders of one Blackboard download."""
         # Both the assignment and the username may contain underscores, but all files share the
         # assignment. Without this limit, the stranger "j_smith" would pass for "smith".
-        shared = os.path.commonprefix([each.account for each in group]).count("_")  # noqa: RUF071
+        columns = zip(*(each.account.split("_")[:-1] for each in group), strict=False)
+        shared = len(list(takewhile(lambda parts: len(set(parts)) == 1, columns)))
         logins = {
             each: [each.account.split("_", at + 1)[-1] for at in range(max(shared, 1))]
             for each in group

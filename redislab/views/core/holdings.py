@@ -11,7 +11,7 @@ sampled with KEYS. Someone else's servers are never asked.
 
 import re
 from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Sequence
-from itertools import compress
+from itertools import batched, compress
 from typing import Any, NamedTuple
 
 import redis
@@ -163,8 +163,7 @@ class Holdings:
 def coarsen(stretches: Sequence[Stretch]) -> Iterator[Stretch]:
     """Merge neighbors until at most `STRETCHES_MAX` are left, keeping the count of held writes."""
     size = -(-len(stretches) // STRETCHES_MAX) or 1
-    for at in range(0, len(stretches), size):
-        part = stretches[at : at + size]
+    for part in batched(stretches, size, strict=False):
         kind = part[0].kind if len({each.kind for each in part}) == 1 else MIXED
         yield part[0]._replace(until=part[-1].until, held=sum(x.held for x in part), kind=kind)
 

@@ -6,7 +6,7 @@ means that the next byte is added), and the remaining bits and the following byt
 minus one.
 
 An instruction yields about seven bytes and takes Python 0.2 microseconds, so the C function of
-`python-neo-lzf` (the `fast` extra) is used if it is installed. Compressing in Python would be
+`python-neo-lzf` (the `lzf` extra) is used if it is installed. Compressing in Python would be
 slower still, at 0.1 microseconds per byte or more, so it is done in C or not at all.
 """
 

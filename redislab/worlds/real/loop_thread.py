@@ -259,7 +259,7 @@ def _make_loop_class() -> Any:
             """Stop accepting now, and close after the accepted connections have their transports.
 
             asyncio makes a transport one iteration after `accept`. If the server is closed by
-            then, the socket leaks, and Python 3.14 prints a traceback when it is collected.
+            then, the socket leaks, and Python prints a traceback when it is collected.
             """
             for listener in server.sockets:
                 self.remove_reader(listener.fileno())

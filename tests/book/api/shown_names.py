@@ -110,8 +110,8 @@ def _related_classes(value):
         if value.__name__ == "AttachedLab":
             yield from _subclasses(value)
     for function in filter(inspect.isfunction, functions):
-        for annotation in inspect.get_annotations(function).values():
-            annotations.append((function.__module__, public.annotation_text(annotation)))
+        for annotation in public.annotation_texts(function).values():
+            annotations.append((function.__module__, annotation))
     for module, annotation in annotations:
         for name in public.TYPE_NAME.findall(annotation):
             if module.startswith("redislab") and (cls := public.class_named(module, name)):
