@@ -5,122 +5,31 @@ random number generator, by copying redis-py's functions with globals such as `t
 copy affects only the client that uses it. Patching redis-py's modules instead would affect every
 client in the process, so two labs could not each have their own clock and generator.
 
-The differences between redis-py's releases are here too. A feature that can't work with an older
-release calls `require`.
-
-`tests/versions/contract.py` lists what this module relies on, and checks it against the oldest and
-the newest supported redis-py.
+`tests/versions/contract.py` lists what this module relies on, and checks it against the installed
+redis-py.
 """
 
 import asyncio
 import contextlib
-import re
-from collections.abc import Callable, Mapping
-from functools import cache
+from collections.abc import Callable
 from random import Random
 from types import FunctionType, MethodType, SimpleNamespace
 from typing import Any, NamedTuple
 
 import redis
 import redis.asyncio
-import redis.asyncio.retry
-import redis.backoff
-import redis.cluster
 from redis._parsers import _RESP2Parser, _RESP3Parser
 from redis.backoff import AbstractBackoff
-from redis.cluster import ClusterPipeline, ClusterPubSub, RedisCluster
+from redis.cluster import ClusterPipeline, ClusterPubSub, PipelineStrategy, RedisCluster
 from redis.connection import PythonRespSerializer
 from redis.retry import Retry
-
-# -- releases ------------------------------------------------------------------------------------
-
-VERSION = tuple(int(part) for part in re.findall(r"\d+", redis.__version__)[:3])
-"""The installed release."""
-ALL_FEATURES_VERSION = (7, 4, 1)
-"""The oldest release with which every feature works."""
-
-
-class RedisPyTooOldError(RuntimeError):
-    """A feature needs a newer redis-py than the installed one."""
-
-
-def require(feature: str) -> None:
-    """Raise RedisPyTooOldError if the installed release is older than `ALL_FEATURES_VERSION`."""
-    if VERSION < ALL_FEATURES_VERSION:
-        needed = ".".join(map(str, ALL_FEATURES_VERSION))
-        raise RedisPyTooOldError(
-            f"{feature} needs redis-py {needed} or newer, but {redis.__version__} is installed"
-        )
-
-
-def client_options(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a client's or a connection's options, as the installed release expects them.
-
-    `driver_info=None` turns off CLIENT SETINFO, on which a proxy closes the connection. Older
-    releases have other options for that, or take None for the default.
-    """
-    result, has_driver_info = dict(options), _driver_info() is not None
-    if not options.keys() & {"driver_info", "lib_name", "lib_version"}:
-        if has_driver_info:  # or each client would read the version from the package's files
-            result["driver_info"] = _driver_info()
-    elif options.get("driver_info", True) is None and VERSION < (7, 4, 1):
-        del result["driver_info"]
-        if has_driver_info:
-            result["driver_info"] = _driver_info(name="", lib_version="")
-        else:
-            result |= {"lib_name": None, "lib_version": None}
-    return result
-
-
-@cache
-def _driver_info(**fields: str) -> Any:
-    """Return a `DriverInfo`, or None if the installed release has no such class."""
-    try:
-        from redis.driver_info import DriverInfo
-    except ImportError:
-        return None
-    return DriverInfo(**fields)  # type: ignore[arg-type]
-
-
-def _connection_options(connection: object, options: dict[str, Any]) -> dict[str, Any]:
-    """Return the options with which an older release's connection retries like a current one."""
-    if VERSION >= ALL_FEATURES_VERSION:
-        return options
-    options = client_options(options)
-    if options.get("retry") is not None:
-        # redis-py 5 retries a command only for the errors that `retry_on_error` lists.
-        errors = [*policy_of(options["retry"]).errors, *(options.get("retry_on_error") or ())]
-        # A refused connection reaches the policy as an OSError. A connection that Sentinel manages
-        # has a loop of its own around that, which asks for the master's address each time.
-        if redis.ConnectionError in errors and not hasattr(connection, "connection_pool"):
-            errors.append(OSError)
-        options["retry_on_error"] = errors
-    return options
-
-
-def sentinel_master(client: Any, service: str) -> Any:
-    """Call `client.sentinel_master`, which raises TypeError in redis-py 6.4."""
-    return client.execute_command("SENTINEL MASTER", service)
-
-
-def sentinel_master_address(client: Any, service: str) -> Any:
-    """Call `client.sentinel_get_master_addr_by_name`, which has the same bug."""
-    return client.execute_command("SENTINEL GET-MASTER-ADDR-BY-NAME", service)
-
-
-def sentinel_peers(client: Any, service: str) -> Any:
-    """Call `client.sentinel_sentinels`, which has the same bug."""
-    return client.execute_command("SENTINEL SENTINELS", service)
-
+from redis.utils import DEFAULT_RESP_VERSION
 
 # -- blocking connections ------------------------------------------------------------------------
 
 
 class Connection(redis.Connection):
     """A blocking connection whose subclasses can supply the socket."""
-
-    def __init__(self, **options: Any) -> None:
-        super().__init__(**_connection_options(self, options))  # type: ignore[no-untyped-call]
 
     def open_socket(self) -> Any:
         """Return a new connected socket."""
@@ -134,17 +43,9 @@ class PythonConnection(Connection):
     """A connection that uses redis-py's Python parser and serializer, even if hiredis is there."""
 
     def __init__(self, *, parser_class: type | None = None, **options: Any) -> None:
-        # The default is RESP2 up to redis-py 7, and RESP3 from 8 on.
-        protocol = options.get("protocol") or vars(redis.connection)["DEFAULT_RESP_VERSION"]
+        protocol = options.get("protocol") or DEFAULT_RESP_VERSION
         parser = _RESP3Parser if protocol in {3, "3"} else _RESP2Parser
         super().__init__(parser_class=parser, **options)
-
-    def set_parser(self, parser_class: Any) -> None:
-        """Use a parser. redis-py 5's cluster client sets its own, which may be based on hiredis."""
-        if VERSION < (6,) and not issubclass(parser_class, _RESP2Parser | _RESP3Parser):
-            errors = {"EXCEPTION_CLASSES": parser_class.EXCEPTION_CLASSES}
-            parser_class = type(parser_class.__name__, (_RESP2Parser,), errors)
-        super().set_parser(parser_class)  # type: ignore[no-untyped-call]
 
     def has_unread_bytes(self) -> bool:
         """Return whether the parser has received bytes that it has not parsed yet."""
@@ -152,11 +53,6 @@ class PythonConnection(Connection):
 
     def _construct_command_packer(self, packer: Any) -> Any:
         return packer or PythonRespSerializer(self._buffer_cutoff, self.encoder.encode)
-
-
-def get_connection(pool: Any) -> Any:
-    """Take a connection from a pool. For an asyncio pool, await the result."""
-    return pool.get_connection("PING") if VERSION < (5, 3) else pool.get_connection()
 
 
 def open_socket(connection: Any) -> Any:
@@ -187,9 +83,6 @@ def attach_parser(connection: Any) -> None:
 
 class AsyncConnection(redis.asyncio.Connection):
     """An asyncio connection whose subclasses can choose where and how it connects."""
-
-    def __init__(self, **options: Any) -> None:
-        super().__init__(**_connection_options(self, options))
 
     def stream_arguments(self) -> dict[str, Any]:
         """Return the arguments for `asyncio.open_connection`."""
@@ -224,31 +117,20 @@ def connections_of(client: redis.asyncio.Redis | redis.asyncio.RedisCluster) -> 
 def close_threadsafe(client: redis.asyncio.Redis | redis.asyncio.RedisCluster) -> None:
     """Close an asyncio client from outside the loop that its connections belong to."""
     if isinstance(client, redis.asyncio.RedisCluster):
-        client._initialize = True  # as after `aclose`; otherwise it warns when collected
+        # Leave it as `aclose` does, or it warns when it is collected.
         manager: Any = client.nodes_manager
-        manager.default_node = None  # the same for redis-py 8.2
+        client._initialize, manager.default_node = True, None
     for connection in connections_of(client):
         writer = connection._writer
         if writer is not None and not writer._loop.is_closed():
             # Its loop may have been closed since the check.
             with contextlib.suppress(RuntimeError):
-                writer._loop.call_soon_threadsafe(_close_stream, connection)
+                writer._loop.call_soon_threadsafe(connection._close)
     if isinstance(client, redis.asyncio.Redis):
         client.connection = None  # a single-connection client warns too, unless it has none
 
 
-def _close_stream(connection: Any) -> None:
-    """Close an asyncio connection without waiting, for which redis-py 5.0.1 has no method."""
-    if connection._writer is not None:
-        connection._writer.close()
-        connection._writer = connection._reader = None
-
-
 # -- retries -------------------------------------------------------------------------------------
-
-
-RETRY_CLASSES = (Retry, redis.asyncio.retry.Retry)
-"""The blocking and the asyncio `Retry`, which have no common base in older releases."""
 
 
 class RetryPolicy(NamedTuple):
@@ -262,29 +144,6 @@ class RetryPolicy(NamedTuple):
 def policy_of(retry: Retry) -> RetryPolicy:
     """Return the current settings of a `Retry`."""
     return RetryPolicy(retry._backoff, retry._retries, retry._supported_errors)
-
-
-def default_backoff() -> AbstractBackoff:
-    """Return an exponential backoff with jitter: redis-py's default, or the closest that it has."""
-    kind = getattr(redis.backoff, "ExponentialWithJitterBackoff", redis.backoff.FullJitterBackoff)
-    return kind()
-
-
-def cluster_retry_options(retry: Any) -> dict[str, Any]:
-    """Return the options that make a cluster client try other nodes as often as `retry` says."""
-    if VERSION >= (6,):
-        return {"retry": retry}
-    # redis-py 5 would give `retry` to the connections.
-    return {} if retry is None else {"cluster_error_retry_attempts": policy_of(retry).retries}
-
-
-def async_cluster_options(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return an asyncio cluster client's options, with the meaning of `retry` since redis-py 6."""
-    if VERSION >= (6,):
-        return dict(options)
-    others = {name: value for name, value in options.items() if name != "retry"}
-    retries = cluster_retry_options(options.get("retry"))
-    return {"connection_error_retry_attempts": 0, **retries, **others}
 
 
 # -- clocks and random sources -------------------------------------------------------------------
@@ -310,14 +169,12 @@ def cluster_class(clock: SimpleNamespace, random: Random, pubsub_class: type[Clu
 
     Its pipelines wait by the same clock, and its subscriptions are of `pubsub_class`.
     """
-    # In older releases, a pipeline has no strategy and waits in its own methods.
-    stock = getattr(redis.cluster, "PipelineStrategy", None)
-    timed = stock and _subclass_with_globals(stock, time=clock)
+    timed = _subclass_with_globals(PipelineStrategy, time=clock)
 
     class Pipeline(_subclass_with_globals(ClusterPipeline, time=clock)):  # type: ignore[misc]
         def __init__(self, *args: Any, **options: Any) -> None:
             super().__init__(*args, **options)
-            if stock is not None and type(self._execution_strategy) is stock:
+            if type(self._execution_strategy) is PipelineStrategy:
                 self._execution_strategy.__class__ = timed
 
         _execute_command = _with_globals(ClusterPipeline._execute_command, time=clock)
@@ -340,7 +197,7 @@ def adapt_nodes_manager(manager: Any, clock: SimpleNamespace, random: Random) ->
     for part in (manager, manager.read_load_balancer):
         part.__class__ = _subclass_with_globals(type(part), time=clock, random=random)
     # The blocking client has made its first refresh by the wall clock.
-    if getattr(manager, "_last_refresh_at", None) is not None:
+    if manager._last_refresh_at is not None:
         manager._last_refresh_at, manager._refresh_due_at = clock.monotonic(), None
 
 

@@ -40,7 +40,6 @@ from redislab.labs.prompt.resp_client import (
     exchange_over,
 )
 from redislab.labs.replication.writer import FixedWriter
-from redislab.redis_adapter import get_connection
 from redislab.worlds.base import Journal, NodeHandle, WorldError, check_rate
 from redislab.worlds.programs import Server
 
@@ -332,7 +331,7 @@ class AttachedLab:
         node.route()
         try:
             with self._world.plain_client(node) as client:
-                get_connection(client.connection_pool)
+                client.connection_pool.get_connection()
         except UnverifiedError:
             raise
         except redis.RedisError as failure:

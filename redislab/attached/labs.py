@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 import redis
 
-from redislab import redis_adapter
 from redislab.attached import rules
 from redislab.attached.addresses import Access, parse_addresses
 from redislab.attached.backends import (
@@ -298,11 +297,8 @@ def attach(
         ConnectionError: If no server answers or accepts the login. The message explains why.
         LookupError: If the Sentinels monitor no such master, or several; or if the servers are
             unrelated.
-        RuntimeError: If the installed redis-py is too old.
         ValueError: If an address is malformed.
     """
-    # Older redis-py lacks the hook in which a new connection verifies its server.
-    redis_adapter.require("attach()")
     for name, value in (("drills", drills), ("follow", follow)):
         if isinstance(cast("object", value), str):  # "false" from the environment would be true
             raise TypeError(f"{name} must be True or False, not a string")

@@ -12,7 +12,6 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab import redis_adapter
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.worlds.base import OBSERVER, Address, NodeSpec
 from redislab.worlds.common import stock_client
@@ -157,7 +156,7 @@ class PublishedPorts:
     def connect(self) -> Attempt:
         """From outside, ask the Sentinel for the master, and send that a PING."""
         sentinel = self._client(self._public["sentinel-1"])
-        host, port = redis_adapter.sentinel_master_address(sentinel, _SERVICE)
+        host, port = sentinel.sentinel_get_master_addr_by_name(_SERVICE)
         try:
             self._client((host, int(port))).ping()
         except redis.RedisError as error:
@@ -177,7 +176,7 @@ class PublishedPorts:
         self._world.start(NodeSpec("sentinel-2", {"sentinel": lines}, "sentinel", container="ips"))
         self._world.run_for(5)
         client = self._world.client("sentinel-2", OBSERVER)
-        peers = redis_adapter.sentinel_peers(client, _SERVICE)
+        peers = client.sentinel_sentinels(_SERVICE)
         return {f"{each['ip']}:{each['port']}": not each["is_sdown"] for each in peers}
 
     def _client(self, address: Address) -> redis.Redis:

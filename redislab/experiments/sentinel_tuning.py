@@ -20,7 +20,6 @@ from typing import Any, Literal
 
 import redis
 
-from redislab import redis_adapter
 from redislab.labs.core.timeouts import timed_out
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.worlds.base import OBSERVER, Event
@@ -102,7 +101,7 @@ def measure_failover(
             `down-after-milliseconds`, plus 30 seconds.
     """
     sentinel: Any = lab.sentinel_client(decode_responses=True)
-    settings = redis_adapter.sentinel_master(sentinel, lab.service)
+    settings = sentinel.sentinel_master(lab.service)
     down_after_ms = int(settings["down-after-milliseconds"])
     timeout_ms = int(settings["failover-timeout"])
     old, failed_at = lab.master.name, lab.now

@@ -132,9 +132,6 @@ class Sheet:
         language: str | None = None,
         include: str | Iterable[str] | None = None,
     ) -> None:
-        from redislab import redis_adapter  # here, because importing redis-py takes a while
-
-        redis_adapter.require("an exercise sheet")  # its answers depend on how clients retry
         self.entry = find_sheet(name) if include is None else select(name, include)
         self.student = student
         self.seed = seed

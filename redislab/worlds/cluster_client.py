@@ -5,11 +5,11 @@ channels whose slots have moved. In a simulation, sleeping would not advance vir
 threads would run the event loop at once. So the simulation uses a subclass that does neither. Other
 clients in the process are not affected.
 
-Since redis-py 8.2, the blocking and asyncio clients both rate-limit their slot map refreshes. In a
-simulation they get the virtual clock for that, because a simulated failover ends before a refresh
-is due on the wall clock. They also pick nodes at random, so they get a seeded generator to keep
-runs deterministic. `Lab.clock` cannot replace these patches: it has no random source, and it
-applies to a whole thread rather than to one client.
+The blocking and asyncio clients both rate-limit their slot map refreshes. In a simulation they get
+the virtual clock for that, because a simulated failover ends before a refresh is due on the wall
+clock. They also pick nodes at random, so they get a seeded generator to keep runs deterministic.
+`Lab.clock` cannot replace these patches: it has no random source, and it applies to a whole thread
+rather than to one client.
 """
 
 import asyncio
@@ -60,19 +60,16 @@ def cluster_client(
 
     plain = {name: value for name, value in options.items() if name not in _MANAGED_OPTIONS}
     url = f"redis://{host}:{port}"
-    plain = redis_adapter.cluster_retry_options(retry) | plain
     if not issubclass(connection, SimConnection):
-        return RedisCluster.from_url(url, connection_pool_class=Pool, **plain)
-    plain.pop("retry", None)
+        return RedisCluster.from_url(url, connection_pool_class=Pool, retry=retry, **plain)
     client: Any = _sim_cluster_class(connection.sim_driver).from_url(
         url, connection_pool_class=Pool, **plain
     )
     redis_adapter.adapt_nodes_manager(
         client.nodes_manager, time_module(connection.sim_driver), connection.sim_driver.random
     )
-    if redis_adapter.VERSION >= (6,):  # before, only the connections have a retry policy
-        backoff = SeededBackoff(connection.sim_driver.random)
-        client.set_retry(retry or Retry(backoff, client.retry.get_retries()))
+    backoff = SeededBackoff(connection.sim_driver.random)
+    client.set_retry(retry or Retry(backoff, client.retry.get_retries()))
     return client
 
 
@@ -85,7 +82,7 @@ def async_cluster_client(
 ) -> Any:
     """Return an asyncio cluster client, patched because it takes no connection class argument."""
     random = Random(f"cluster client/{seed}")
-    client = redis.asyncio.RedisCluster(host, port, **redis_adapter.async_cluster_options(options))
+    client = redis.asyncio.RedisCluster(host, port, **options)
     redis_adapter.seed_async_cluster(client, random)
     client.connection_kwargs["connection_class"] = connection
     for node in client.nodes_manager.startup_nodes.values():

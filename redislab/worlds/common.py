@@ -12,8 +12,8 @@ from typing import Any, Protocol
 
 import redis
 import redis.asyncio
+from redis.retry import AbstractRetry
 
-from redislab import redis_adapter
 from redislab.i18n.records import tr_record
 from redislab.worlds.base import (
     BOTH,
@@ -337,10 +337,10 @@ def stock_client(
 ) -> redis.Redis:
     """Return a blocking redis-py client that uses the given connection class."""
     single = options.pop("single_connection_client", False)
-    client = redis.Redis(host=host, port=port, **redis_adapter.client_options(options))
+    client = redis.Redis(host=host, port=port, **options)
     client.connection_pool.connection_class = connection
     if single:
-        client.connection = redis_adapter.get_connection(client.connection_pool)
+        client.connection = client.connection_pool.get_connection()
     return client
 
 
@@ -348,7 +348,7 @@ def stock_async_client(
     connection: type[redis.asyncio.Connection], host: str, port: int, options: dict[str, Any]
 ) -> redis.asyncio.Redis:
     """Return an asyncio redis-py client that uses the given connection class."""
-    client = redis.asyncio.Redis(host=host, port=port, **redis_adapter.client_options(options))
+    client = redis.asyncio.Redis(host=host, port=port, **options)
     client.connection_pool.connection_class = connection
     return client
 
@@ -356,7 +356,7 @@ def stock_async_client(
 def _check_retry(options: Mapping[str, Any]) -> None:
     """Raise TypeError if the `retry` option is set but is not a redis-py `Retry`."""
     retry = options.get("retry")
-    if retry is not None and not isinstance(retry, redis_adapter.RETRY_CLASSES):
+    if retry is not None and not isinstance(retry, AbstractRetry):
         raise TypeError(
             f"retry must be a redis-py Retry, such as Retry(NoBackoff(), 3), not {retry!r}"
         )

@@ -13,8 +13,7 @@ from redislab.worlds.base import CLIENT_RETRIES
 def set_async_retry(options: dict[str, Any], backoff: AbstractBackoff) -> None:
     """Make `options["retry"]` usable by an asyncio client; the default policy uses `backoff`.
 
-    A blocking `Retry` is converted, because with one, redis-py's asyncio client never retries
-    before 8.2 and warns since 8.2.
+    A blocking `Retry` is converted, because redis-py's asyncio client warns about one.
     """
     retry = options.setdefault("retry", AsyncRetry(backoff, CLIENT_RETRIES))
     if isinstance(retry, Retry):

@@ -207,8 +207,7 @@ def test_sentinel_clients_do_not_retry_by_default() -> None:
     for sentinel_class in (redis.sentinel.Sentinel, redis.asyncio.sentinel.Sentinel):
         client = sentinel_class([("127.0.0.1", 1)]).master_for("m")
         assert client.connection_pool.make_connection().retry.get_retries() == 0
-    retries = 10 if redis.__version__ >= "8" else 3
-    assert redis.Redis().connection_pool.make_connection().retry.get_retries() == retries
+    assert redis.Redis().connection_pool.make_connection().retry.get_retries() == 10
 
 
 class Caller:

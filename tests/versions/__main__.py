@@ -24,7 +24,6 @@ from tests.conventions.source_files import ROOT
 from tests.versions.packages import ADVICE_SERVERS, INSTALL_FOLDER, PACKAGES, install, server_path
 
 SERVER_NAMES = sorted(PACKAGES)
-ONE_CLIENT_RELEASE = "not test_redis_py or newest"  # `make test-sweeps` has the others
 NOT_PASSED = {"failure", "error", "skipped"}
 print_flushed = partial(print, flush=True)
 
@@ -97,7 +96,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             continue
         os.environ[SERVER_ENV_VAR] = str(server_path(name))
         results = [
-            run_tests(name, "labs", "tests/versions", "-k", ONE_CLIENT_RELEASE),
+            run_tests(name, "labs", "tests/versions"),
             run_lessons(options.jobs),
             run_advice(name, options.jobs),
         ]

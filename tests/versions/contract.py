@@ -19,11 +19,6 @@ from redis import cluster
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-# Whether this redis-py rate-limits refreshes of the cluster's slot map.
-LIMITS_REFRESHES = redis.VERSION >= (8, 2)
-# Whether its cluster pipelines leave their work to strategy classes.
-HAS_STRATEGIES = hasattr(cluster, "PipelineStrategy")
-
 
 def uses(owner, name):
     """Whether a function, or any method that a class defines, refers to a name."""
@@ -102,7 +97,10 @@ PRIVATE_NAMES = {
     ),
     "_writer": lambda: redis.asyncio.Connection()._writer is None,
     "_loop": has_stream_loop,  # asyncio's, on the connection's writer
-    "_reader": lambda: redis.asyncio.Connection()._reader is None,
+    "_close": lambda: (
+        uses(redis.asyncio.Connection._close, "_writer")
+        and redis.asyncio.Connection()._close() is None
+    ),
     "_available_connections": lambda: not redis.asyncio.ConnectionPool()._available_connections,
     "_in_use_connections": lambda: not redis.asyncio.ConnectionPool()._in_use_connections,
     "_connections": lambda: redis.asyncio.cluster.ClusterNode("127.0.0.1", 1)._connections == [],
@@ -111,11 +109,9 @@ PRIVATE_NAMES = {
     "_retries": lambda: RETRY._retries == 3,
     "_supported_errors": lambda: RETRY._supported_errors == (KeyError,),
     "_execute_command": lambda: uses(cluster.ClusterPipeline._execute_command, "time"),
-    "_execution_strategy": lambda: (
-        uses(cluster.ClusterPipeline, "_execution_strategy") == HAS_STRATEGIES
-    ),
-    "_last_refresh_at": lambda: uses(cluster.NodesManager, "_last_refresh_at") == LIMITS_REFRESHES,
-    "_refresh_due_at": lambda: uses(cluster.NodesManager, "_refresh_due_at") == LIMITS_REFRESHES,
+    "_execution_strategy": lambda: uses(cluster.ClusterPipeline, "_execution_strategy"),
+    "_last_refresh_at": lambda: uses(cluster.NodesManager, "_last_refresh_at"),
+    "_refresh_due_at": lambda: uses(cluster.NodesManager, "_refresh_due_at"),
 }
 
 # A copy of a function with other globals has no effect unless the function reads them.
@@ -123,17 +119,13 @@ GLOBALS = {
     "time": lambda: (
         uses(redis.Redis.transaction, "time")
         and uses(cluster.RedisCluster, "time")
-        and (redis.VERSION < (7, 4, 1) or uses(cluster.PipelineStrategy, "time"))
-        and uses(cluster.NodesManager, "time") == LIMITS_REFRESHES
-        and uses(redis.asyncio.cluster.NodesManager, "time") == LIMITS_REFRESHES
+        and uses(cluster.PipelineStrategy, "time")
+        and uses(cluster.NodesManager, "time")
+        and uses(redis.asyncio.cluster.NodesManager, "time")
     ),
     "random": lambda: all(
         uses(each, "random")
-        for each in (
-            cluster.RedisCluster,
-            cluster.LoadBalancer if redis.VERSION >= (5, 3) else cluster.NodesManager,
-            redis.asyncio.RedisCluster,
-        )
+        for each in (cluster.RedisCluster, cluster.LoadBalancer, redis.asyncio.RedisCluster)
     ),
     "mod_time": lambda: uses(redis.lock.Lock.acquire, "mod_time"),
     "uuid": lambda: all(

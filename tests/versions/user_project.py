@@ -1,4 +1,4 @@
-"""A user's tests, which `test_redis_py.py` runs with the plugin and each release of redis-py."""
+"""A user's tests, which `test_redis_py.py` runs with the plugin."""
 
 import asyncio
 import time
@@ -6,8 +6,6 @@ import time
 import pytest
 import redis
 import redis.asyncio
-
-from redislab.redis_adapter import client_options
 
 
 @pytest.fixture
@@ -68,7 +66,7 @@ def test_the_lab_client_follows_a_failover(lab_client, failover):
 def test_each_topology(topology, redis_url, redis_lab, redis_faults):
     def connect():
         kind = redis.RedisCluster if topology == "cluster" else redis.Redis
-        return kind.from_url(redis_url, **client_options({"protocol": 2, "driver_info": None}))
+        return kind.from_url(redis_url, protocol=2, driver_info=None)
 
     assert redis_lab.client("cache-1" if topology == "caches" else None).set("a", 1)
     if topology not in {"single", "ring", "caches"}:

@@ -21,7 +21,6 @@ from redis.backoff import NoBackoff
 from redislab.experiments.two_level.copies import now
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.sentinel.lab import SentinelLab
-from redislab.redis_adapter import get_connection
 
 Via = Literal["nothing", "pubsub", "tracking"]
 
@@ -267,7 +266,7 @@ class Process:
     async def _connect(self, stack: AsyncExitStack) -> _Session:
         async def connection_to(node: str) -> Any:
             pool = self._clients[node].connection_pool  # which the lab closes
-            connection = await get_connection(pool)
+            connection = await pool.get_connection()
             stack.push_async_callback(pool.release, connection)
             stack.push_async_callback(connection.disconnect, nowait=True)
             return connection

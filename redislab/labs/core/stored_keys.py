@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import redis
 from redis.client import NEVER_DECODE
-from redis.exceptions import AskError
+from redis.exceptions import AskError, MovedError
 
 from redislab.cluster.slots import key_slot
 from redislab.engine.keys import type_name
@@ -84,9 +84,7 @@ def _query(client: redis.Redis, key: str, *, is_forced: bool) -> list[Any]:
 
 
 def _is_redirect(reply: object) -> bool:
-    """Recognize MOVED and ASK, which only newer releases of redis-py give a class of their own."""
-    is_error = isinstance(reply, redis.ResponseError)
-    return isinstance(reply, AskError) or (is_error and str(reply).startswith(("MOVED ", "ASK ")))
+    return isinstance(reply, AskError | MovedError)
 
 
 def _stored(kind: bytes, value: Any, ttl_ms: int) -> StoredKey:

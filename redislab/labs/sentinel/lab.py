@@ -12,7 +12,6 @@ import redis.asyncio
 import redis.asyncio.sentinel
 import redis.sentinel
 
-from redislab import redis_adapter
 from redislab.i18n import tr_noop
 from redislab.labs.core.arguments import WorldName, WorldOptions, check_writable, warn
 from redislab.labs.core.events import LogParser
@@ -529,7 +528,7 @@ class SentinelLab(DirectLab[SentinelWriter]):
         # Pipeline three queries, assuming the master address that this Sentinel last reported.
         before = self._reported_masters.get(known.name, ("127.0.0.1", "0"))
         with client.pipeline(transaction=False) as pipe:
-            redis_adapter.sentinel_master(pipe, self.service)
+            pipe.sentinel_master(self.service)
             pipe.execute_command(*_vote_query(before, own_id))
             pipe.info("sentinel")
             master, vote, info = pipe.execute()

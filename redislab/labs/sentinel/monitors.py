@@ -7,7 +7,6 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from redislab import redis_adapter
 from redislab.i18n import tr_noop
 from redislab.labs.core.limits import check_sentinels
 from redislab.labs.core.refusals import translated_refusal
@@ -182,7 +181,7 @@ def _can_fail_over(sentinel: Any, service: str) -> bool:
     It counts a replica as soon as the master lists it, but won't promote it before that.
     """
     replicas = sentinel.sentinel_slaves(service)
-    peers = redis_adapter.sentinel_peers(sentinel, service)
+    peers = sentinel.sentinel_sentinels(service)
     return all(each["runid"] for each in replicas) and not any(
         each["is_disconnected"] or each["is_sdown"] for each in (*replicas, *peers)
     )

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 import redis
 
-from redislab import redis_adapter
 from redislab.labs.core.faults.roles import Roles
 from redislab.worlds.base import NodeHandle
 
@@ -257,7 +256,7 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
     def _view_of(self, sentinel: str) -> tuple[int, str]:
         """Return a Sentinel's configuration epoch, and the master that it sends clients to."""
         state = self.send(sentinel, "SENTINEL MASTER", self.lab.service)
-        _, port = redis_adapter.sentinel_master_address(self.client(sentinel), self.lab.service)
+        _, port = self.client(sentinel).sentinel_get_master_addr_by_name(self.lab.service)
         names = {each.port: each.name for each in self.lab.servers}
         return int(state["config-epoch"]), names[int(port)]
 

@@ -17,7 +17,6 @@ from weakref import ref
 
 import redis
 
-from redislab import redis_adapter
 from redislab.i18n import tr_noop
 from redislab.i18n.records import tr_record
 from redislab.labs.core.arguments import (
@@ -495,7 +494,7 @@ class StackLab(ProxyLab):
         """
         shard, client = arguments[1], self._observer.client(sentinel)
         try:
-            address: Any = redis_adapter.sentinel_master_address(client, shard)
+            address: Any = client.sentinel_get_master_addr_by_name(shard)
         except redis.RedisError:
             return _EXIT_RETRY
         node = next(each for each in self._members[shard] if (each.host, each.port) == address)

@@ -15,7 +15,6 @@ from redislab import SentinelLab, SingleLab
 from redislab.i18n import join_sentences, tr, trc
 from redislab.lessons.sentinel.clients_and_passwords_charts import compare_clients
 from redislab.lessons.sentinel.common import PASSWORD, SENTINEL_PASSWORD
-from redislab.redis_adapter import get_connection
 from redislab.views import (
     Bar,
     Figure,
@@ -237,7 +236,7 @@ def _intercept_replies(
     Returns:
         A list that collects the replies. The check ends if it grows too long.
     """
-    connection = get_connection(client.connection_pool)
+    connection = client.connection_pool.get_connection()
     client.connection_pool.release(connection)
     read = connection.read_response
     replies: list[object] = []

@@ -1,10 +1,11 @@
 """Helpers that several lessons of chapter 3 use."""
 
+from typing import Any
+
 import redis
 
 from redislab import SentinelLab
 from redislab.i18n import tr
-from redislab.redis_adapter import sentinel_master
 from redislab.views import require
 from redislab.worlds.base import Event
 
@@ -27,4 +28,5 @@ def send_answer(trial: SentinelLab, command: str, node: str) -> str:
 
 def master_setting(sentinel: redis.Redis, name: str) -> int:
     """Return one of a Sentinel's numeric settings for `mymaster`, such as "failover-timeout"."""
-    return int(sentinel_master(sentinel, "mymaster")[name])
+    settings: Any = sentinel.sentinel_master("mymaster")
+    return int(settings[name])

@@ -386,7 +386,7 @@ def raw_exchange(client: Any) -> ByteExchange:
     `REPLY_TIMEOUT`, it returns the bytes received so far.
     """
     pool = client.connection_pool
-    connection = redis_adapter.get_connection(pool)
+    connection = pool.get_connection()
 
     def connect_and_exchange(data: bytes) -> bytes:
         connection.connect()

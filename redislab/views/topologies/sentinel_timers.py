@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import redis
 
-from redislab import redis_adapter
 from redislab.labs.internals import Internals
 from redislab.wire.replies import ReplyParser
 
@@ -61,7 +60,7 @@ def timer_from_query(lab: SentinelLab, sentinel: str) -> DownAfterTimer | None:
     """Ask a Sentinel for its timer, in a lab that runs in real time."""
     client: Any = Internals(lab).observer.client(sentinel)
     try:
-        return _timer(redis_adapter.sentinel_master(client, lab.service), lab.now)
+        return _timer(client.sentinel_master(lab.service), lab.now)
     except redis.RedisError:
         return None
 

@@ -285,7 +285,7 @@ class ProcessNode(RealNode):
         # Authenticate, because a client without the password gets the same error during loading.
         options: dict[str, Any] = {"password": self.spec.config.get("requirepass") or None}
         if proxies.is_proxy(self.spec):
-            options = redis_adapter.client_options(proxies.CLIENT_OPTIONS)
+            options = dict(proxies.CLIENT_OPTIONS)
         retry = Retry(NoBackoff(), 0)
         # A simulated node may have the same address, which a stock connection would be refused.
         options = {"socket_timeout": 1, "retry": retry, **options}

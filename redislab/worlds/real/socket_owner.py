@@ -64,10 +64,9 @@ def _find_with_psutil(processes: ProcessLister, local: Address, _remote: Address
         import psutil
     except ImportError:
         return None
-    method = "net_connections" if psutil.version_info >= (6,) else "connections"
     for name, pid in processes():
         with contextlib.suppress(psutil.Error, OSError):
-            for connection in getattr(psutil.Process(pid), method)("tcp"):
+            for connection in psutil.Process(pid).net_connections("tcp"):
                 if connection.laddr and connection.laddr.port == local[1]:
                     return name
     return None

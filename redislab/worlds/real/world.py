@@ -20,10 +20,10 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 import redis
 import redis.asyncio
+from redis.backoff import ExponentialWithJitterBackoff
 from redis.retry import Retry
 
 from redislab.i18n.records import tr_record
-from redislab.redis_adapter import default_backoff
 from redislab.worlds import progress
 from redislab.worlds.base import (
     CLIENT,
@@ -549,7 +549,7 @@ class RealWorld(CommonWorld[RealNode]):
 
     def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, and add defaults to `options`."""
-        options.setdefault("retry", Retry(default_backoff(), CLIENT_RETRIES))
+        options.setdefault("retry", Retry(ExponentialWithJitterBackoff(), CLIENT_RETRIES))
         find = self._route_lookup_for(at)
 
         def dial(host: str, port: int) -> Route | None:
@@ -562,7 +562,7 @@ class RealWorld(CommonWorld[RealNode]):
         self, at: str, options: dict[str, Any]
     ) -> type[redis.asyncio.Connection]:
         """Return the asyncio connection class for a host, and add defaults to `options`."""
-        set_async_retry(options, default_backoff())
+        set_async_retry(options, ExponentialWithJitterBackoff())
         return routed(RoutedAsyncConnection, self._route_lookup_for(at))
 
     def _route_lookup_for(self, at: str) -> RouteLookup:

@@ -23,6 +23,8 @@ import redis.asyncio.lock
 import redis.asyncio.sentinel
 import redis.client
 import redis.lock
+from redis.asyncio.keyspace_notifications import AsyncClusterKeyspaceNotifications
+from redis.keyspace_notifications import AbstractKeyspaceNotifications, ClusterKeyspaceNotifications
 
 from redislab import redis_adapter
 from redislab.worlds import progress
@@ -76,7 +78,7 @@ def _current_users() -> list[object]:
 @cache
 def _waiting_methods() -> list[tuple[type, str, Callable[..., Any]]]:
     """Return the class and name of each method that waits, and what replaces it in a simulation."""
-    methods: list[tuple[type, str, Callable[..., Any]]] = [
+    return [
         (redis.lock.Lock, "acquire", _acquire),
         (redis.asyncio.lock.Lock, "acquire", _acquire_async),
         (redis.Redis, "transaction", _call_with_virtual_time),
@@ -84,19 +86,10 @@ def _waiting_methods() -> list[tuple[type, str, Callable[..., Any]]]:
         (redis.client.PubSub, "run_in_thread", _refuse_thread),
         (redis.BlockingConnectionPool, "get_connection", _get_connection),
         (redis.asyncio.sentinel.SentinelConnectionPool, "get_master_address", _call_on_own_loop),
-    ]
-    if hasattr(redis.asyncio.RedisCluster, "transaction"):  # since redis-py 6.2
-        methods.append((redis.asyncio.RedisCluster, "transaction", _transaction_async))
-    try:
-        from redis import keyspace_notifications as blocking
-        from redis.asyncio import keyspace_notifications as awaiting
-    except ImportError:  # before redis-py 8
-        return methods
-    return [
-        *methods,
-        (blocking.AbstractKeyspaceNotifications, "run_in_thread", _refuse_thread),
-        (blocking.ClusterKeyspaceNotifications, "get_message", _call_with_virtual_time),
-        (awaiting.AsyncClusterKeyspaceNotifications, "get_message", _call_with_virtual_time),
+        (redis.asyncio.RedisCluster, "transaction", _transaction_async),
+        (AbstractKeyspaceNotifications, "run_in_thread", _refuse_thread),
+        (ClusterKeyspaceNotifications, "get_message", _call_with_virtual_time),
+        (AsyncClusterKeyspaceNotifications, "get_message", _call_with_virtual_time),
     ]
 
 

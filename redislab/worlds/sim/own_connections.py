@@ -27,7 +27,6 @@ METHODS: list[tuple[type, str]] = [
     (owner, name)
     for owner in (redis.connection.AbstractConnection, redis.asyncio.connection.AbstractConnection)
     for name in ("connect", "connect_check_health", "send_packed_command")
-    if hasattr(owner, name)
 ]
 # The base classes of every lab's connections, including those of `attach`.
 _LAB_CONNECTIONS = (redis_adapter.Connection, redis_adapter.AsyncConnection)

@@ -182,7 +182,7 @@ def test_get_benchmark_reads_the_existing_value_whatever_its_payload_option(lab)
 def test_redis_py_8_switches_to_resp3_which_has_its_own_nil(lab):
     client = redis.Redis(lab.node.host, lab.node.port)
     with client:
-        assert int(client.client_info()["resp"]) == (3 if redis.VERSION >= (8,) else 2)
+        assert int(client.client_info()["resp"]) == 3
     assert lab.exchange(b"HELLO 3\r\nGET nothing\r\n", silence_s=0.3).endswith(b"\r\n_\r\n")
 
 

@@ -43,8 +43,6 @@ def test_read_from_replicas_is_deprecated(masters):
 
 
 def test_redis_py_8_retries_a_cluster_command_ten_times(masters):
-    if redis.VERSION < (8,):
-        pytest.skip("the lesson describes redis-py 8")
     seed_node = masters.find("redis-1")
     with redis.RedisCluster(seed_node.host, seed_node.port) as client:
         assert client.retry.get_retries() == 10

@@ -33,7 +33,7 @@ def python_blocks(page):
 def run_program(program, folder):
     """Run a program from a file, as a reader would, and return its output."""
     (folder / "example.py").write_text(program, encoding="utf-8")
-    command = [sys.executable, "example.py"]
+    command = [sys.executable, "-W", "error", "example.py"]
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stderr) == (0, "")
     return done.stdout

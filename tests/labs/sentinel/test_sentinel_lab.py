@@ -242,9 +242,6 @@ def test_asyncio_client_follows_a_forced_failover():
         lab.failover()
         # Until it is demoted, the old master accepts writes that will be lost.
         lab.wait_until(lambda now: now.settled and now.master_name != "redis-1", timeout=60)
-        if redis.VERSION < (8, 2):  # it reconnects to the old address before it asks the Sentinels
-            with pytest.raises(redis.ConnectionError, match="is now a slave"):
-                lab.run(increment_counter(client, 1))
         lab.run(increment_counter(client, 10))
         assert client.connection_pool.master_address == (lab.master.host, lab.master.port)
         assert lab.client(decode_responses=True).get("counter") == "20"

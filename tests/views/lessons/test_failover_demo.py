@@ -38,7 +38,7 @@ def assert_verdict_matches_data(view):
     writer = lab.writer_of("write-1")
     lost = lab.client(at=OBSERVER).mget([write.key for write in writer.acknowledged]).count(None)
     assert (f" {lost} acknowledged writes were lost" if lost else "still there") in state["words"]
-    if not writer.failed:  # redis-py 8.2 moves to the new master without an error
+    if not writer.failed:  # redis-py may move to the new master without an error
         assert state["words"].startswith("No write failed.")
         return lost
     outage = float(re.match(r"Writes failed for (\S+) s", state["words"])[1])
