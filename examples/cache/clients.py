@@ -10,8 +10,8 @@ from contextlib import aclosing, asynccontextmanager
 from typing import Any
 
 from redis import exceptions
-from redis.asyncio import Redis, RedisCluster, Sentinel, SSLConnection
-from redis.asyncio.cluster import ClusterNode, ClusterPipeline
+from redis.asyncio import Redis, RedisCluster, Sentinel
+from redis.asyncio.cluster import ClusterNode
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
@@ -30,20 +30,12 @@ def settings(**options: Any) -> dict[str, Any]:
 
 
 def single(host: str, port: int, **options: Any) -> aclosing[Redis]:
-    client = Redis(host=host, port=port, **settings(**options))
-    pool = client.connection_pool
-    pool.connection_class = _sharing_tls(pool.connection_class)
-    return aclosing(client)
+    return aclosing(Redis(host=host, port=port, **settings(**options)))
 
 
 def cluster(nodes: list[Address], **options: Any) -> aclosing[RedisCluster]:
     seeds = [ClusterNode(*node) for node in nodes]
-    client = _RefreshingCluster(startup_nodes=seeds, **settings(**options))
-    for_new_nodes: dict[str, Any] = client.get_connection_kwargs()
-    for_new_nodes["connection_class"] = _sharing_tls(for_new_nodes["connection_class"])
-    for seed in client.startup_nodes:
-        seed.connection_class = for_new_nodes["connection_class"]
-    return aclosing(client)
+    return aclosing(RedisCluster(startup_nodes=seeds, **settings(**options)))
 
 
 @asynccontextmanager
@@ -56,31 +48,10 @@ async def sentinel(
     manager = _SerialSentinel(sentinels, settings(**(sentinel_options or {})))
     try:
         async with manager.master_for(service, **settings(**options)) as master:
-            pool = master.connection_pool
-            pool.connection_class = _sharing_tls(pool.connection_class)
             yield master
     finally:
         for each in manager.sentinels:
             await each.aclose()
-
-
-def _sharing_tls(connection_class: Any) -> Any:
-    """Return a subclass whose connections share one SSL context.
-
-    Before 8.2, redis-py builds one for each connection, and loading the CAs blocks the loop.
-    """
-    if not issubclass(connection_class, SSLConnection):
-        return connection_class
-
-    class SharingConnection(connection_class):  # type: ignore[misc]
-        ssl_context: Any
-        shared: Any = None
-
-        def __init__(self, **options: Any) -> None:
-            super().__init__(**options)
-            self.ssl_context = SharingConnection.shared = self.shared or self.ssl_context
-
-    return SharingConnection
 
 
 class _SerialSentinel(Sentinel):
@@ -97,23 +68,3 @@ class _SerialSentinel(Sentinel):
     async def discover_master(self, service_name: str) -> Any:
         async with self._searching:
             return await super().discover_master(service_name)
-
-
-class _RefreshingCluster(RedisCluster):
-    """Reloads the slot map when a pipeline fails. Up to 8.1, redis-py does that only to retry.
-
-    `delete` uses a pipeline too, so a worker that only deletes would never find a new master.
-    """
-
-    def pipeline(self, transaction: Any = None, shard_hint: Any = None) -> ClusterPipeline:
-        return _RefreshingPipeline(self, transaction)  # type: ignore[abstract]
-
-
-class _RefreshingPipeline(ClusterPipeline):
-    async def execute(self, *args: Any, **kwargs: Any) -> list[Any]:
-        try:
-            return await super().execute(*args, **kwargs)
-        except (exceptions.ConnectionError, exceptions.TimeoutError) as error:
-            if not isinstance(error, exceptions.MaxConnectionsError):
-                await self.cluster_client.nodes_manager.initialize()
-            raise
