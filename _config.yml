@@ -22,7 +22,7 @@ parse:
     - substitution
     - tasklist
 
-# The address that readers clone, and that the GitHub, Binder and Colab buttons lead to. If it is empty,
+# The address that readers clone, and that the GitHub and Binder buttons lead to. If it is empty,
 # the build takes the clone's remote `origin`, provided that its host is public. `false` names none.
 repository:
   url: ""
@@ -32,7 +32,6 @@ repository:
 launch_buttons:
   notebook_interface: jupyterlab
   binderhub_url: https://mybinder.org
-  colab_url: https://colab.research.google.com
   thebe: false
 
 html:

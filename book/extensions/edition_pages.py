@@ -36,8 +36,6 @@ def _set_language(_app: Sphinx, config: Config) -> None:
 def _add_texts(
     _app: Sphinx, page: str, _template: str, context: dict[str, Any], _tree: Any
 ) -> None:
-    guide = context["pathto"]("book/how-to-run")
-    _add_colab_setup(context.get("header_buttons", []), f"{guide}#on-colab")
     if "theme_labels" not in context:
         return
     # The theme has put its own translations into the buttons already.
@@ -68,16 +66,6 @@ def _point_launch_buttons(buttons: list[dict[str, Any]], folder: str) -> None:
             button["url"] = button["url"].replace(
                 "urlpath=lab/tree/", f"urlpath=lab/tree/{folder}/"
             )
-
-
-def _add_colab_setup(buttons: list[dict[str, Any]], url: str) -> None:
-    """Put a link to the install cell above Colab's, since the repository's notebooks have none."""
-    for menu in (button.get("buttons", []) for button in buttons):
-        texts = [entry.get("text") for entry in menu]
-        if "Colab" in texts:
-            text = tr("Colab: install first")
-            link = {"type": "link", "text": text, "icon": "fas fa-download", "url": url}
-            menu.insert(texts.index("Colab"), link)
 
 
 def _translate_buttons(buttons: list[dict[str, Any]], labels: dict[str, str]) -> None:

@@ -5,7 +5,6 @@ A line `<!-- expand_insert: NAME -->` is replaced with one of these:
 - `clients`, `clients-batches`, `clients-source` and `client-NAME`: the stored failover results
   (`client_results.py`).
 - `clone`: the commands that clone the repository, or a sentence if it has no address.
-- `colab`: the cell that installs the package on Colab.
 - `failover`: a recording of a master that is killed and replaced. It is recorded during the build.
   If the in-browser runtime was built (`alive.py`), a button plays the kill and starts the lab.
   A second recording, in which the network is cut instead, stays hidden until the reader asks.
@@ -36,7 +35,6 @@ from book.tools.generated import client_results
 from book.tools.generated.incidents import incident_list
 from book.tools.generated.playground import playground_form
 from book.tools.lessons import Lesson, LessonError
-from book.tools.notebooks.downloads import colab_cell
 from redislab.choosing import RULES
 from redislab.i18n import current_language, tr, tr_label, trc
 from redislab.i18n.messages import read_catalog
@@ -75,10 +73,6 @@ def _clone_commands(_lessons: Sequence[Lesson], folder: Path) -> str:
         "Ask whoever gave you this book for a copy of the project, and open a terminal in its"
         " folder."
     )
-
-
-def _colab_cell(_lessons: Sequence[Lesson], folder: Path) -> str:
-    return colab_cell(repository_url(Edition.in_folder(folder.parent).root))
 
 
 def _failover_demo(_lessons: Sequence[Lesson], folder: Path) -> str:
@@ -160,7 +154,6 @@ _INSERT_GENERATORS: dict[str, Callable[[Sequence[Lesson], Path], str]] = {
     "clients-batches": lambda _lessons, _folder: client_results.batches(),
     "clients-source": lambda _lessons, _folder: client_results.source(),
     "clone": _clone_commands,
-    "colab": _colab_cell,
     "failover": _failover_demo,
     "incidents": lambda _lessons, _folder: incident_list(),
     "lessons": _lessons_table,

@@ -85,16 +85,6 @@ def downloaded_notebook(lesson: Lesson, repository: str | None, website: str = "
     return reader_copy(notebook)
 
 
-def colab_cell(repository: str | None) -> str:
-    """Return the code block that installs the package on Colab, after any step that it needs."""
-    # Not "redislab", because Python would find that folder when it imports the package.
-    install = f'%pip install --quiet "/content/book[{EXTRAS}]"'
-    if repository:
-        return f"```text\n! git clone {repository} /content/book\n{install}\n```"
-    upload = tr("First copy the book's source folder to `/content/book` on Colab.")
-    return f"{upload}\n\n```text\n{install}\n```"
-
-
 def _attach_images(cell: Any, lesson: Lesson, files: Collection[Path]) -> list[Path]:
     """Make attachments of the files that a cell shows as images, in place, and return those."""
     attached = []
@@ -188,8 +178,6 @@ def _what_to_install(address: str | None, page: str | None, files: Sequence[str]
             tr("It also uses {files} from the lesson's folder in the book's source.", files=names)
         )
     parts = [opening, f"```bash\n{command}\n```", join_sentences(after)]
-    if address:
-        parts += [tr("On Colab, run this in a new cell instead:"), colab_cell(address)]
     if page:
         parts.append(tr("[This lesson's page]({page}) needs no installation.", page=page))
     return "\n\n".join([*parts, how_to_run()])

@@ -25,7 +25,6 @@ THEME_LABELS = (
     tr_noop("Download this page"),
     tr_noop("Launch interactive content"),
     tr_noop("Launch on Binder"),
-    tr_noop("Launch on Colab"),
     tr_noop("Link to this heading"),
     tr_noop("Link to this term"),
     tr_noop("Open an issue"),
@@ -51,10 +50,6 @@ def settings_files(
     """Return the files by their paths among Jupyter Book's sources."""
     config, contents = _read_yaml(edition, "_config.yml"), read_contents(edition.root)
     _set_repository(config, repository_url(edition.root))
-    # Colab opens notebooks only from github.com, and they fail without the guide's install cell.
-    host = urlsplit(config["repository"]["url"]).hostname
-    if host != "github.com" or "book/how-to-run" not in pages(edition.root):
-        config.get("launch_buttons", {}).pop("colab_url", None)
     if website := edition.website:  # for each page's canonical link
         config["html"]["baseurl"] = website
     sphinx = config["sphinx"]["config"]

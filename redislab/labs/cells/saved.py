@@ -16,7 +16,7 @@ class SavedCell:
 
 
 def saved_cells() -> list[SavedCell]:
-    """Return the notebook's code cells, or none if its file is unknown, as in Colab."""
+    """Return the notebook's code cells, or none if its file is unknown."""
     try:
         # Jupyter Server passes the notebook's path to its kernel.
         cells = json.loads(Path(os.environ["JPY_SESSION_NAME"]).read_bytes())["cells"]

@@ -419,7 +419,6 @@ class View:
         except Exception as error:  # the host chooses the versions, and the replay needs none
             data["text/html"] += _not_live_html(error)
             return data
-        # Widgets have no method that returns this before ipywidgets 8.
         live = {"version_major": 2, "version_minor": 0, "model_id": model_id}
         return {WIDGET_MIME_TYPE: live, **data}
 

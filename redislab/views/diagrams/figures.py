@@ -28,8 +28,9 @@ FONT_FAMILY = (
 GRID_COLOR = "rgba(123, 135, 148, 0.25)"
 PERCENTILE_TICKS = (0.0, 50.0, 90.0, 99.0, 99.9, 99.99, 99.999)
 
-# Only data goes into a notebook, not 4 MB of plotly.js with the first figure. "colab" adds HTML for
-# front ends that can't draw the data, such as nbconvert's pages. It loads plotly.js from its CDN.
+# Only data goes into a notebook, not 4 MB of plotly.js with the first figure. The second renderer
+# adds HTML for nbconvert's pages, which can't draw the data. It loads plotly.js from its CDN, and
+# unlike "notebook_connected", it puts no setup script into the notebook.
 plotly.io.renderers.default = os.environ.get("PLOTLY_RENDERER") or "plotly_mimetype+colab"
 
 

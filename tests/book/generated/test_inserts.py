@@ -34,7 +34,9 @@ def test_the_clone_command_follows_the_configured_address(tmp_path):
     page = (ROOT / "book" / "how-to-run.md").read_text(encoding="utf-8")
     lines = expand_inserts(page, "book/how-to-run", [], tmp_path / "_build").splitlines()
     clones = {line for line in lines if "git clone" in line}
-    assert {line.split()[3] for line in clones} == {"https://example.org/me/fork"}
+    assert {line.partition("git clone ")[2].split()[0] for line in clones} == {
+        "https://example.org/me/fork"
+    }
 
 
 @pytest.mark.parametrize("page", ["book/how-to-run", "book/make-it-your-course"])

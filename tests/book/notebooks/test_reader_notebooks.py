@@ -88,7 +88,6 @@ def test_download_of_a_saved_run_has_no_outputs_and_names_the_repository(write_l
     address = "https://example.org/a/b"
     _, note, _, cell = download(write_lesson(saved), address).cells
     assert f"git clone {address} redislab" in note.source
-    assert f"! git clone {address} /content/book\n%pip install" in note.source
     assert cell.outputs == []
     assert cell.metadata.jupyter.source_hidden
 

@@ -211,26 +211,8 @@ def test_buttons_need_a_service_that_the_theme_knows(tmp_path, url, has_buttons)
     assert made["repository"]["url"].endswith("example.org/me/course") == has_buttons
 
 
-@pytest.mark.parametrize(
-    ("host", "page", "has_colab"),
-    [
-        ("github.com", "book/how-to-run", True),
-        ("github.com", "book/welcome", False),
-        ("github.example.org", "book/how-to-run", False),
-        ("gitlab.com", "book/how-to-run", False),
-    ],
-)
-def test_colab_button_needs_github_and_the_guide(tmp_path, host, page, has_colab):
-    config = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))
-    config["repository"]["url"] = f"https://{host}/me/course"
-    files = {"_config.yml": yaml.safe_dump(config), "_toc.yml": f"root: {page}"}
-    write_files(tmp_path, {name: text.encode() for name, text in files.items()})
-    made = yaml.safe_load(settings_files(Edition(tmp_path), [])["_config.yml"])
-    assert ("colab_url" in made["launch_buttons"]) == has_colab
-
-
 @pytest.mark.integration
-def test_launch_menu_links_to_the_install_cell_and_then_to_colab(tmp_path):
+def test_launch_button_opens_the_lesson_on_binder(tmp_path):
     write_book(tmp_path, {"lesson": notebook()})
     config = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))
     config["repository"]["url"] = "https://github.com/me/course"
@@ -241,7 +223,6 @@ def test_launch_menu_links_to_the_install_cell_and_then_to_colab(tmp_path):
     with closing(Site(tmp_path, lessons(tmp_path), {"lesson": "sim"})) as site:
         site.update({})
     page = BeautifulSoup((site.html / "lesson.html").read_bytes(), "html.parser")
-    assert [link["href"] for link in page.select(".dropdown-launch-buttons a")][1:] == [
-        "book/how-to-run.html#on-colab",
-        "https://colab.research.google.com/github/me/course/blob/main/lesson.ipynb",
+    assert [link["href"] for link in page.select(".dropdown-launch-buttons a")] == [
+        "https://mybinder.org/v2/gh/me/course/main?urlpath=lab/tree/lesson.ipynb"
     ]
