@@ -45,7 +45,7 @@ class PythonConnection(Connection):
     def __init__(self, *, parser_class: type | None = None, **options: Any) -> None:
         protocol = options.get("protocol") or DEFAULT_RESP_VERSION
         parser = _RESP3Parser if protocol in {3, "3"} else _RESP2Parser
-        super().__init__(parser_class=parser, **options)
+        super().__init__(parser_class=parser, **options)  # type: ignore[no-untyped-call]
 
     def has_unread_bytes(self) -> bool:
         """Return whether the parser has received bytes that it has not parsed yet."""
