@@ -23,7 +23,6 @@ from tests.conventions.source_files import ROOT
 from tests.examples import packages as examples
 from tests.installs import Installation
 from tests.prerequisites import is_required
-from tests.programs import node_problem
 from tests.sheets.nbgrader_course import NBGRADER
 from tests.versions import packages as servers
 from tests.versions.green_threads import GREEN_THREADS
@@ -86,9 +85,7 @@ def run(chosen: Sequence[Step]) -> int:
 def main(paths: Sequence[str]) -> int:
     sys.stdout.write("Installing what the tests need, if anything is missing\n")
     sys.stdout.flush()
-    # First, because it puts npm on the PATH.
-    exit_code = run([Step("Node.js", "tests", node_problem)])
-    return exit_code | run([step for step in steps() if is_needed(step, paths or ["tests"])])
+    return run([step for step in steps() if is_needed(step, paths or ["tests"])])
 
 
 def _install_java() -> str:

@@ -35,11 +35,21 @@ jobs:
     # Debian 12 has Redis 7.0, the reference for the tests. --init reaps killed servers, Chromium
     # needs the shared memory, and the keepalived tests need privileges for network namespaces.
     container:
-      image: python:3.11-bookworm
+      image: python:3.15-bookworm
       options: --init --shm-size=2g --privileged
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: actions/setup-go@v6
         with:
           go-version-file: examples/clients/go/go.mod

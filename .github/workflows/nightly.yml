@@ -15,7 +15,7 @@ jobs:
   # GitHub ends a job after 6 hours, so each stage of `make test-all` is a job, and the sweeps are
   # several.
   test-all:
-    name: make ${{ matrix.stage }} (Python ${{ matrix.versions.python }})
+    name: make ${{ matrix.stage }}
     # Every copy of the repository has this file, and these jobs would soon use up its free minutes.
     # So the schedule needs the repository variable NIGHTLY=true.
     if: github.event_name != 'schedule' || vars.NIGHTLY == 'true'
@@ -24,10 +24,6 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        versions:
-          # The book needs every feature. tests/versions runs the older releases.
-          - { python: "3.11", redis-py: all-features }
-          - { python: "3.14", redis-py: newest }
         stage:
           - test
           - notebooks
@@ -44,28 +40,25 @@ jobs:
           - chaos LAB=cluster
           - chaos LAB=stack
     container: # see ci.yml
-      image: python:${{ matrix.versions.python }}-bookworm
+      image: python:3.15-bookworm
       options: --init --shm-size=2g --privileged
-    env:
-      RANGE_END: ${{ matrix.versions.redis-py }}
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: actions/setup-go@v6
         with:
           go-version-file: examples/clients/go/go.mod
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      # make installs the pinned redis-py, and doesn't install again once .venv is complete.
-      - name: Replace the pinned redis-py with one end of the range in pyproject.toml
-        id: install
-        run: |
-          make venv-test
-          wanted=$(.venv/bin/python -c "from tests.versions.redis_py import requirement; print(requirement('$RANGE_END'))")
-          .venv/bin/python -m pip install --upgrade "$wanted"
-          .venv/bin/python -m pip freeze | grep '^redis==' | tee "$RUNNER_TEMP/redis-py"
       - run: .ci/run ${{ matrix.stage }}
-      - name: Check that .venv still has that redis-py
-        if: ${{ !cancelled() && steps.install.outcome == 'success' }}
-        run: .venv/bin/python -m pip freeze | grep '^redis==' | diff "$RUNNER_TEMP/redis-py" -

@@ -53,9 +53,9 @@ def install(folder: Path) -> str:
         for name, version in _declared_versions(folder).items()
     ):
         return ""
-    npm = shutil.which("npm")  # the full path, because on Windows it is npm.cmd
-    if shutil.which("node") is None or npm is None:
-        return "node and npm are not installed"
+    if problem := node_problem():
+        return problem
+    npm = str(shutil.which("npm"))  # the full path, because on Windows it is npm.cmd
     command = [npm, "ci", "--no-audit", "--no-fund", "--loglevel=error"]
     try:
         done = subprocess.run(

@@ -35,6 +35,9 @@ _SETTINGS = """\
 addopts = -q -rN --capture=sys --import-mode=importlib --color=no -p redislab.testing
     -p no:cacheprovider -p no:faulthandler -p no:debugging
 console_output_style = classic
+# From inside redis-py, whenever its asyncio cluster client connects.
+filterwarnings =
+    ignore:'asyncio.iscoroutinefunction' is deprecated:DeprecationWarning:redis.asyncio.connection
 """
 _ENVIRONMENT = {
     "COLUMNS": str(_COLUMNS),

@@ -1,4 +1,4 @@
-"""`make` picks a Python that has wheels, and the installer never compiles a package."""
+"""`make` refuses an old Python, compiles no package, and runs each tier of tests once."""
 
 import os
 import re
@@ -12,7 +12,7 @@ import venv
 import pytest
 import yaml
 
-from book.tools.optimized_python import optimized_python
+from book.tools import install
 from tests.conventions.source_files import ROOT
 from tests.tiers import TIERS
 
@@ -23,9 +23,8 @@ import os, pathlib, tomllib, zipfile
 def build_wheel(folder, config_settings=None, metadata_directory=None):
     project = tomllib.loads(pathlib.Path("pyproject.toml").read_text())["project"]
     name = project["name"].lower()
-    pathlib.Path(os.environ["BUILT"], name).write_text(os.environ.get("PYYAML_FORCE_LIBYAML", ""))
+    pathlib.Path(os.environ["BUILT"], name).touch()
     lines = ["Metadata-Version: 2.1", f"Name: {name}", "Version: 1"]
-    lines += [f"Requires-Dist: {each}" for each in project.get("dependencies", [])]
     for extra, needs in project.get("optional-dependencies", {}).items():
         lines.append(f"Provides-Extra: {extra}")
         lines += [f"Requires-Dist: {each}; extra == '{extra}'" for each in needs]
@@ -38,14 +37,6 @@ def build_wheel(folder, config_settings=None, metadata_directory=None):
 
 build_editable = build_wheel
 '''
-PROJECT_TOML = """
-dependencies = ["PyYAML"]
-[project.optional-dependencies]
-book = ["plotly==1"]
-fast = ["hiredis==1", "numpy==1"]
-scripts = ["lupa==1"]
-required = ["pyzmq==1"]
-"""
 
 
 def write_package(folder, name, extra_toml=""):
@@ -59,63 +50,41 @@ def write_package(folder, name, extra_toml=""):
     return folder
 
 
-@pytest.fixture
-def install(tmp_path):
-    """Return a function that runs the installer with real pip; some packages have no wheel."""
-    index, built, scratch = tmp_path / "index", tmp_path / "built", tmp_path / "scratch"
-    for folder in (index, built, scratch):
-        folder.mkdir()
-    for name in ("pyyaml", "numpy", "lupa", "pyzmq"):
-        with tarfile.open(index / f"{name}-1.tar.gz", "w:gz") as archive:
-            archive.add(write_package(scratch / f"{name}-1", name), f"{name}-1")
-    for name in ("plotly", "hiredis"):
-        subprocess.run(
-            [sys.executable, "-c", f"import backend; backend.build_wheel({str(index)!r})"],
-            cwd=write_package(scratch / f"{name}-1", name),
-            env=os.environ | {"BUILT": str(scratch)},
-            check=True,
-        )
-    project = write_package(tmp_path / "project", "project", PROJECT_TOML)
-    (project / "constraints.txt").touch()
-    venv.create(tmp_path / "venv", with_pip=True)
-    variables = {name: value for name, value in os.environ.items() if not name.startswith("PIP_")}
-    variables |= {
-        "PIP_CONFIG_FILE": os.devnull,
-        "PIP_NO_INDEX": "1",
-        "PIP_NO_CACHE_DIR": "1",
-        "PIP_FIND_LINKS": str(index),
-        "PYTHONPATH": str(ROOT),
-        "BUILT": str(built),
-    }
-
-    def run_installer(*extras):
-        command = [tmp_path / "venv/bin/python", "-m", "book.tools.install", *extras]
-        return subprocess.run(
-            command, cwd=project, env=variables, capture_output=True, text=True, check=False
-        )
-
-    return run_installer
-
-
 @pytest.mark.end_to_end
-def test_packages_without_wheels_are_never_compiled(install, tmp_path):
-    refused = install("required")
-    assert refused.returncode == 1
-    assert "pyzmq" in refused.stderr
-    assert "make book PYTHON=" in refused.stderr.splitlines()[-1]
+def test_a_package_without_a_wheel_is_never_compiled(tmp_path):
+    built = tmp_path / "built"
+    built.mkdir()
+    with tarfile.open(tmp_path / "numpy-1.tar.gz", "w:gz") as archive:
+        archive.add(write_package(tmp_path / "source", "numpy"), "numpy-1")
+    extras = '[project.optional-dependencies]\nfast = ["numpy==1"]'
+    project = write_package(tmp_path / "project", "project", extras)
+    (project / "constraints.txt").touch()
+    (project / "book" / "tools").mkdir(parents=True)
+    for name in ("book/tools/install.py", ".python-version"):
+        shutil.copyfile(ROOT / name, project / name)
+    venv.create(tmp_path / "venv", with_pip=True)
+    variables = {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(tmp_path), "BUILT": str(built)}
+    command = [tmp_path / "venv/bin/python", "-m", "book.tools.install", "fast"]
+    done = subprocess.run(
+        command, cwd=project, env=variables, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 1
+    assert "numpy==1" in done.stderr
+    assert [each.name for each in built.iterdir()] == ["project"]
 
-    done = install()
-    assert done.returncode == 0, done.stderr
-    assert re.findall(r"(?m)^(\S+) has no wheel", done.stdout) == ["numpy", "lupa", "PyYAML"]
-    installed = {path.name.partition("-")[0] for path in tmp_path.glob("venv/**/*-1.dist-info")}
-    assert installed == {"project", "plotly", "hiredis", "pyyaml"}
-    assert {path.name for path in (tmp_path / "built").iterdir()} == {"project", "pyyaml"}
-    assert (tmp_path / "built" / "pyyaml").read_text(encoding="utf-8") == "0"
+
+def test_the_installer_refuses_the_environment_of_an_older_python(monkeypatch):
+    monkeypatch.setattr(sys, "argv", ["install"])
+    monkeypatch.setattr(sys, "prefix", "/venv")
+    with monkeypatch.context() as patch, pytest.raises(SystemExit) as stop:  # noqa: PT012
+        patch.setattr(sys, "version_info", (3, 14, 8))
+        install.main()
+    assert re.fullmatch(r"redislab needs Python 3.15 or newer, but /venv has .*", stop.value.code)
 
 
-def dry_run(*arguments, path=None):
+def dry_run(*arguments):
     """Return the commands that `make` would run."""
-    variables = {"PATH": str(path or os.environ["PATH"])}
+    variables = {"PATH": os.environ["PATH"]}
     command = [shutil.which("make"), "--dry-run", "--no-print-directory", *arguments]
     return subprocess.run(
         command, cwd=ROOT, env=variables, capture_output=True, text=True, check=True
@@ -127,53 +96,25 @@ def dry_run(*arguments, path=None):
 @pytest.mark.parametrize(
     ("pythons", "chosen"),
     [
-        ({"python3": 15, "python3.12": 12}, "python3.12"),
-        ({"python3": 13, "python3.14": 14}, "python3"),
+        ({"python3": 12, "python3.15": 15}, "python3.15"),
         ({"python3": 16}, "python3"),
-        ({"python3": 9, "python3.15": 15}, "python3.15"),
-        ({"python3": 10}, ""),
+        ({"python3": 14}, None),
+        ({}, None),
     ],
 )
-def test_make_prefers_a_python_that_has_all_wheels(tmp_path, pythons, chosen):
+def test_make_finds_a_recent_python_or_says_so_in_one_line(tmp_path, pythons, chosen):
+    (tmp_path / "cat").symlink_to(shutil.which("cat"))
     for name, minor in pythons.items():
         setup = f"import sys, venv, ensurepip; sys.version_info = (3, {minor}, 0)"
-        script = f'#!/bin/sh\n[ "$1" = -c ] && exec "{sys.executable}" -c "{setup}; $2"\n'
-        (tmp_path / name).write_text(script, encoding="utf-8")
+        script = f'[ "$1" = -c ] && exec "{sys.executable}" -c "{setup}; $2"\necho "{name} $*"'
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n", encoding="utf-8")
         (tmp_path / name).chmod(0o755)
-    commands = dry_run("venv", f"VENV={tmp_path}/new", path=tmp_path)
-    assert f'if [ -z "{chosen}" ]' in commands
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize(
-    ("options", "on_path", "exit_code", "replaced"),
-    [
-        ("--enable-shared", True, 0, True),
-        ("--enable-shared --enable-optimizations", True, 0, False),
-        ("--enable-shared", False, 0, False),
-        ("--enable-shared", True, 1, False),
-        ("--enable-shared", True, None, False),
-    ],
-    ids=["unoptimized", "optimized", "not-on-path", "without-venv", "not-installed"],
-)
-def test_an_unoptimized_python_is_replaced_by_the_systems(
-    tmp_path, options, on_path, exit_code, replaced
-):
-    python = tmp_path / f"python3.{sys.version_info.minor}"
-    if exit_code is not None:
-        python.write_text(f"#!/bin/sh\nexit {exit_code}\n", encoding="utf-8")
-        python.chmod(0o755)
-    search_path = [str(tmp_path)] if on_path else []
-    assert optimized_python(tmp_path, search_path, options) == (python if replaced else None)
-
-
-@pytest.mark.integration
-@pytest.mark.needs("make")
-def test_make_uses_the_optimized_python(tmp_path):
-    python = tmp_path / "python3"
-    python.write_text('#!/bin/sh\n[ "$1" = -c ] || echo /fast/python\n', encoding="utf-8")
-    python.chmod(0o755)
-    assert "/fast/python -m venv" in dry_run("venv", f"VENV={tmp_path}/new", path=tmp_path)
+    command = [shutil.which("make"), f"VENV={tmp_path}/new", f"{tmp_path}/new/bin/python"]
+    done = subprocess.run(
+        command, cwd=ROOT, env={"PATH": str(tmp_path)}, capture_output=True, text=True, check=False
+    )
+    assert re.findall(r"(\S+) -m venv", done.stdout) == ([chosen] if chosen else [])
+    assert done.stderr.startswith("redislab needs Python 3.15 or newer") == (chosen is None)
 
 
 @pytest.mark.needs("make")

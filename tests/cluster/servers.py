@@ -154,7 +154,7 @@ def make_certificates(folder: Path) -> Path:
     needs("openssl")
     key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2")
     signed = ("-CA", "ca.crt", "-CAkey", "ca.key", "-CAcreateserial", "-days", "2")
-    # Python 3.13 and newer verify strictly: the CA needs a key usage, and the certificate must name
+    # Python verifies strictly: the CA needs a key usage, and the certificate must name
     # the CA's key.
     authority = ("-subj", "/CN=authority", "-addext", "keyUsage=critical,keyCertSign")
     (folder / "node.ext").write_text("authorityKeyIdentifier=keyid\n")

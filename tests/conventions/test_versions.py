@@ -4,6 +4,7 @@ The package's own dependencies and the extras for users are ranges in pyproject.
 be installed alongside other projects. The other two files pin the versions that we use.
 """
 
+import json
 import re
 import tomllib
 
@@ -12,10 +13,12 @@ from packaging.requirements import Requirement
 
 import redislab
 from book.tools import node
-from tests.conventions.source_files import ROOT
+from book.tools.runtime.bundle import PYODIDE_MARKERS
+from tests.conventions.source_files import ROOT, project_files
 
+PYTHON_VERSION = (ROOT / ".python-version").read_text(encoding="utf-8").strip()
 BOOK_EXTRAS = ("fast", "scripts", "book")
-USER_EXTRAS = ("fast", "notebook", "scripts", "server", "tls")
+USER_EXTRAS = ("fast", "lzf", "notebook", "scripts", "server", "tls")
 
 
 def pins(requirements):
@@ -73,25 +76,33 @@ def test_conda_installs_redis_7_0():
     assert any(str(entry).startswith("redis-server=7.0.") for entry in conda_dependencies())
 
 
-def test_conda_node_version_meets_the_book_and_lint_requirements():
-    [entry] = [entry for entry in conda_dependencies() if str(entry).startswith("nodejs=")]
-    version = (int(entry.removeprefix("nodejs=")), 0)
-    assert node.BOOK_REQUIREMENT.allows(version)
-    assert node.LINT_REQUIREMENT.allows(version)
+def workflows():
+    return "".join(x.read_text(encoding="utf-8") for x in project_files(".yml", under=".github"))
 
 
-def test_the_fallback_node_is_pinned_and_recent_enough():
-    pin = constraints()[node.FALLBACK_PACKAGE]
-    assert constraints()[f"{node.FALLBACK_PACKAGE}-binaries"] == pin
-    major, minor, *_ = pin.split(".")
-    assert node.BOOK_REQUIREMENT.allows((int(major), int(minor)))
-    assert node.LINT_REQUIREMENT.allows((int(major), int(minor)))
+def test_every_file_requires_the_same_node():
+    major = node.MAJOR_VERSION_MIN
+    assert f"nodejs={major}" in conda_dependencies()
+    assert set(re.findall(r"node-version: (\d+)", workflows())) == {str(major)}
+    manifests = [each for each in project_files(".json") if each.name == "package.json"]
+    engines = {json.loads(each.read_bytes()).get("engines", {}).get("node") for each in manifests}
+    assert engines == {f">={major}"}
 
 
-def test_conda_python_is_the_oldest_supported_version():
-    python = next(entry for entry in conda_dependencies() if str(entry).startswith("python="))
-    lowest = read_pyproject()["requires-python"].removeprefix(">=")
-    assert python == f"python={lowest}"
+def test_every_file_requires_the_same_python():
+    assert read_pyproject()["requires-python"] == f">={PYTHON_VERSION}"
+    assert f"python={PYTHON_VERSION}" in conda_dependencies()
+    assert set(re.findall(r"image: python:([\d.]+)", workflows())) == {PYTHON_VERSION}
+    sheets = (ROOT / "notebooks" / "sheets").glob("*.ipynb")
+    texts = "".join(each.read_text(encoding="utf-8") for each in (*project_files(".md"), *sheets))
+    assert set(re.findall(r"Python ([\d.]+) or newer", texts)) == {PYTHON_VERSION}
+
+
+def test_the_checkers_hold_the_package_to_the_browsers_python():
+    tools = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"]
+    version = PYODIDE_MARKERS["python_version"]
+    assert tools["mypy"]["python_version"] == version
+    assert [*tools["ruff"]["per-file-target-version"].values()] == [f"py{version.replace('.', '')}"]
 
 
 def test_dependency_ranges_are_bounded_and_contain_the_pinned_version():
@@ -115,17 +126,6 @@ def test_the_package_citation_and_changelog_have_the_same_version():
     newest = f"{number}.dev0" if date == "unreleased" else number
     assert {citation["version"], newest, redislab.__version__} == {read_pyproject()["version"]}
     assert str(citation.get("date-released", "unreleased")) == date
-
-
-def test_the_nightly_workflow_covers_the_supported_range():
-    workflow = yaml.safe_load((ROOT / ".github/workflows/nightly.yml").read_text(encoding="utf-8"))
-    makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
-    [newest] = re.findall(r"for newest in (\d+) ", makefile)
-    oldest = read_pyproject()["requires-python"].removeprefix(">=")
-    assert workflow["jobs"]["test-all"]["strategy"]["matrix"]["versions"] == [
-        {"python": oldest, "redis-py": "all-features"},
-        {"python": f"3.{newest}", "redis-py": "newest"},
-    ]
 
 
 def test_the_build_tool_is_pinned():

@@ -8,7 +8,6 @@ from redislab.engine.keyspace import Engine
 from redislab.engine.rdbload import RdbLoader
 from redislab.engine.rdbsave import rdb_chunks
 from redislab.server.digest import dataset_digest
-from redislab.wire.rdb import lzf
 from redislab.wire.rdb.opcodes import Type
 from redislab.wire.replies import Reply
 from tests.differential.rdb_files import (
@@ -21,6 +20,7 @@ from tests.differential.rdb_files import (
     run_check_rdb,
     saved_by_real,
 )
+from tests.lzf_in_c import compressor
 from tests.servers import our_server
 from tests.wire.rdb.handmade import OLD_ENCODINGS, file_of, key_of, read
 
@@ -90,7 +90,7 @@ def test_real_redis_loads_our_files(name, files, tmp_path):
     data, digest = files[name]
     engine, loader = load(data)
     if CONFIGURATIONS[name][-2:] != ("--rdbcompression", "no"):
-        engine.compress = lzf.compress
+        engine.compress = compressor()
     if name in {"lru", "lfu"}:
         engine.maxmemory_policy = f"allkeys-{name}"
     ours = b"".join(rdb_chunks(engine, AUX_FIELDS, loader.libraries))

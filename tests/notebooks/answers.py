@@ -66,3 +66,9 @@ def _check_result_of(cell: Any) -> Mapping[str, Any]:
             if recording["kind"] == "check":
                 return recording["meta"]
     raise AssertionError(f"this cell shows no verdict:\n{cell.source}")
+
+
+def deprecation_warnings(executed):
+    """Return the lines in which an executed notebook's outputs show a deprecation warning."""
+    outputs = str([cell.get("outputs") for cell in json.loads(executed.read_bytes())["cells"]])
+    return re.findall(r"(?:Deprecation|Future)Warning: .{0,100}", outputs)

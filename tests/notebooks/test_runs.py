@@ -18,7 +18,13 @@ from book.tools.lessons import available_worlds, lessons
 from book.tools.notebooks.questions import RELEASED_QUESTIONS
 from book.tools.running.execute import execute, executed_path
 from tests.conventions.source_files import ROOT
-from tests.notebooks.answers import check_results, checks, expected_answers, solution_outcomes
+from tests.notebooks.answers import (
+    check_results,
+    checks,
+    deprecation_warnings,
+    expected_answers,
+    solution_outcomes,
+)
 
 LESSONS = lessons(ROOT)
 RELEASED = json.loads((ROOT / RELEASED_QUESTIONS).read_text(encoding="utf-8"))
@@ -49,6 +55,7 @@ def addresses_only_in_prose(executed):
 @pytest.mark.parametrize(("lesson", "world"), LESSON_WORLD_PARAMS)
 def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
     assert execute(ROOT, lesson, world, brief=True).error is None
+    assert deprecation_warnings(executed_path(ROOT, lesson.name, world)) == []
     answers = expected_answers(lesson.name)
     results = check_results(executed_path(ROOT, lesson.name, world))
     assert {name: check["answer"] for name, check in results.items()} == answers

@@ -41,7 +41,7 @@ lab = ReplicationLab(world=sys.argv[1], replicas=1)
 client = lab.client()
 client.set("a", 1)
 with warnings.catch_warnings():
-    # An open lab has a thread, and Python 3.12 and newer warn about any fork with threads.
+    # An open lab has a thread, and Python warns about any fork with threads.
     warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
     worker = multiprocessing.get_context("fork").Process(target=use)
     worker.start()

@@ -14,6 +14,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import sysconfig
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -76,11 +77,11 @@ def python(home: Path) -> str:
     code, output = run(["env", *AS_STRANGER, "true"], home, PATH=SYSTEM_PATH)
     if code:
         skip_or_fail(f"can't make the stranger's machine: {output.strip()}")
-    check = "import sys, venv; sys.exit(sys.version_info < (3, 11))"
-    for candidate in (os.path.realpath(sys.executable), "/usr/bin/python3"):
+    check = "import venv"
+    for candidate in (os.path.realpath(sys.executable), f"python{sysconfig.get_python_version()}"):
         if not run([*AS_STRANGER, "env", candidate, "-c", check], home, PATH=SYSTEM_PATH)[0]:
             return candidate
-    return skip_or_fail("only root can run a Python 3.11 or newer here")
+    return skip_or_fail("only root can run this version of Python here")
 
 
 def install(python: str, venv: Path) -> None:

@@ -20,6 +20,7 @@ from redislab.i18n.catalog import Catalog
 from redislab.sheets import Sheet
 from redislab.sheets.handout import notebooks
 from redislab.sheets.translation import translate_source
+from tests.notebooks.answers import deprecation_warnings
 from tests.tiers import sweep
 
 IMPORT = re.compile(
@@ -82,6 +83,7 @@ def test_solutions_of_released_sheet_earn_full_points(name, tmp_path):
     lesson = read_lesson(tmp_path, "sheet")
     assert run_notebook(tmp_path, lesson, "sim", lesson.brief_parameters("sim")).error is None
     notebook = nbformat.read(executed_path(tmp_path, "sheet", "sim"), as_version=4)
+    assert deprecation_warnings(executed_path(tmp_path, "sheet", "sim")) == []
     earned, possible = {}, {}
     for cell in notebook.cells:
         grading = cell.metadata.get("nbgrader", {})

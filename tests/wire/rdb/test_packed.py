@@ -5,6 +5,7 @@ from random import Random
 import pytest
 
 from redislab.wire.rdb import lzf, packed, packing
+from tests.lzf_in_c import compressor
 from tests.tiers import sweep
 from tests.wire.rdb import handmade
 
@@ -183,6 +184,7 @@ def test_lzf_garbage_raises_nothing(decompress):
 
 @pytest.mark.parametrize("step", sweep([8, 1], always=[8]))
 def test_lzf_in_c_matches_lzf_in_python(step):
+    compressor()
     assert lzf.decompress is not lzf.decompress_in_python
     valid = 0
     seeds = range(0, 20_000, step)

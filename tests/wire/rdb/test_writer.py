@@ -18,7 +18,6 @@ from redislab.wire.rdb.payload import (
 )
 from redislab.wire.rdb.strings import (
     LONG_STRING_BYTES,
-    Compress,
     long_string,
     make_string_writer,
     read_length,
@@ -35,6 +34,7 @@ from redislab.wire.rdb.writer import (
     write_pairs,
     write_scores,
 )
+from tests.lzf_in_c import compressor
 from tests.wire.rdb.handmade import read
 
 BOUNDARY_LENGTHS = (0, 63, 64, 16383, 16384, 2**32 - 1, 2**32, 2**64 - 1)
@@ -57,12 +57,6 @@ def test_string_encoding_round_trips(text):
     assert read_string(written, 0) == (text, len(written))
     if len(text) < 1 << 14:
         assert len(written) <= len(text) + 2
-
-
-def compressor() -> Compress:
-    """Return the LZF compression function."""
-    assert lzf.compress is not None
-    return lzf.compress
 
 
 def test_compressed_strings():
