@@ -5,7 +5,7 @@
 # A `# Destroys:` line marks a function that deletes or overwrites data.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=2.0.0+1a9f504c
+export REDIS_FUNCTIONS_VERSION=2.1.0.dev0+1a9f504c
 
 # ---- Reach a node ----
 
