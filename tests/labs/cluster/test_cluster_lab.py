@@ -241,8 +241,6 @@ def test_transaction_of_the_blocking_client_survives_a_failover():
 
 
 def test_a_shard_channel_follows_its_slot_without_a_thread():
-    if not hasattr(redis.cluster.ClusterPubSub, "on_slots_changed"):
-        pytest.skip("this redis-py does not move subscriptions")
     with ClusterLab(replicas=0) as lab:
         client, threads = lab.client(), set(threading.enumerate())
         listener = client.pubsub(ignore_subscribe_messages=True)

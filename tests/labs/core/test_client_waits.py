@@ -199,7 +199,6 @@ def test_get_message_without_a_subscription_waits_in_virtual_time(make):
 
 @pytest.mark.parametrize("kind", CLIENT_METHODS)
 def test_keyspace_notifications_of_a_cluster_wait_in_virtual_time(kind):
-    pytest.importorskip("redis.keyspace_notifications")
     with ClusterLab(replicas=0) as lab:
         client = getattr(lab, kind)()
         result(lab, client.ping())
