@@ -35,6 +35,8 @@ def single(host: str, port: int, **options: Any) -> aclosing[Redis]:
 
 def cluster(nodes: list[Address], **options: Any) -> aclosing[RedisCluster]:
     seeds = [ClusterNode(*node) for node in nodes]
+    # By default, transactions reload the slot map only after their fifth connection error.
+    options.setdefault("reinitialize_steps", 1)
     return aclosing(RedisCluster(startup_nodes=seeds, **settings(**options)))
 
 
