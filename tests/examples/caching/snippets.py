@@ -42,6 +42,7 @@ class Snippet:
     def load(self, prefix):
         """Run the lesson's imports, constants and functions, up to and including this snippet."""
         module, blocks = ModuleType("lesson"), blocks_of(self.lesson)
+        del module.__spec__, module.__loader__  # with None for both, formatting a traceback warns
         for block in blocks[: blocks.index(self) + 1]:
             body = list(filter(_is_definition, ast.parse(block.with_prefix(prefix)).body))
             exec(compile(ast.Module(body, []), self.lesson, "exec"), vars(module))
