@@ -9,7 +9,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 
 process.on("uncaughtException", ({ message }) => { // node would print all of Pyodide with it
-  console.error(message);
+  // Of a Python traceback, only the innermost file and the error.
+  console.error(message.slice(Math.max(0, message.lastIndexOf('  File "'))));
   process.exit(1);
 });
 const [folder, library, source, target, modules] = process.argv.slice(2);

@@ -48,9 +48,6 @@ function instantiate(binary) {
   }
   imports.wasi_snapshot_preview1.environ_sizes_get = () => ENOSYS; // the C library asks at its start
   Object.assign(imports.env, {
-    emscripten_memcpy_js: (/** @type {number} */ to, /** @type {number} */ from, /** @type {number} */ size) => {
-      heap().copyWithin(to, from, from + size);
-    },
     emscripten_resize_heap: grow,
     _emscripten_throw_longjmp: () => { throw LONGJMP; },
     invoke_vii: runProtected,
@@ -87,18 +84,18 @@ function instantiate(binary) {
    * @param {number} pointer @param {number} L @param {number} data
    */
   function runProtected(pointer, L, data) {
-    const stack = c.stackSave();
+    const stack = c.emscripten_stack_get_current();
     try {
       try {
         functions.get(pointer)(L, data);
       } catch (thrown) {
         if (thrown === LONGJMP) throw thrown;
         // Such as the browser's stack overflow in a pattern match. As a Lua error, it leaves the state usable.
-        c.stackRestore(stack);
+        c._emscripten_stack_restore(stack);
         raise(L, thrown instanceof Error ? thrown.message : "internal error");
       }
     } catch (thrown) {
-      c.stackRestore(stack);
+      c._emscripten_stack_restore(stack);
       if (thrown !== LONGJMP) throw thrown;
       c.setThrew(1, 0);
     }

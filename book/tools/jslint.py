@@ -33,7 +33,7 @@ JS_SUFFIXES = (".js", ".mjs", ".cjs", ".d.ts")
 JS_ENVIRONMENTS = {
     "browser": {"lib": ["es2023", "dom", "dom.iterable", "dom.asynciterable"], "types": []},
     "worker": {"lib": ["es2023", "webworker", "webworker.iterable"], "types": []},
-    "node": {"lib": ["es2023"], "types": ["node"]},
+    "node": {"lib": ["esnext"], "types": ["node"], "target": "esnext"},
 }
 _VIEWS = "redislab/views/static/"
 # tsc's codes for an unknown name, module or export.
@@ -143,8 +143,8 @@ def _eslint(root: Path, environment_name: str, names: Sequence[str]) -> str:
 def _tsc(root: Path, environment_name: str, names: Sequence[str], packages: Path) -> str:
     options = {
         **dict.fromkeys(("allowJs", "checkJs", "noEmit", "strict", "skipLibCheck"), True),
-        **JS_ENVIRONMENTS[environment_name],
         "target": "es2023",
+        **JS_ENVIRONMENTS[environment_name],
         "module": "preserve",
         "moduleDetection": "force",
         "typeRoots": [str(LINT_FOLDER / "node_modules" / "@types")],

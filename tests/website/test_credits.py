@@ -12,7 +12,7 @@ import pytest
 from bs4 import BeautifulSoup
 
 from book.tools.generated.credits import Catalog, sections
-from book.tools.runtime.bundle import LUA_PACKAGE, PLOTLY_PACKAGE
+from book.tools.runtime.bundle import LUA_PACKAGE, PYODIDE_MARKERS
 from tests.book.conftest import ROOT
 
 pytestmark = pytest.mark.site
@@ -53,7 +53,7 @@ def test_every_script_of_the_labs_is_ours_or_a_credited_npm_package(rows, labs):
     own_scripts = {path.stem for path in (ROOT / "book" / "alive").rglob("*js")}
     scripts = {name.partition(".")[0] for name in labs["sizes"] if name.endswith(".js")}
     assert scripts - own_scripts == {"loader", "chunk", "plotly"}  # a chunk is esbuild's
-    shipped = {"pyodide", PLOTLY_PACKAGE, *labs["npm"]}
+    shipped = {"pyodide", *labs["npm"]}
     assert "lua" in labs["files"]
     shipped.add(LUA_PACKAGE)  # a binary, not a script
     assert shipped == set(rows) & set(locked)
@@ -102,9 +102,10 @@ def test_credits_toml_matches_the_shipped_versions(site, rows, labs):
     for name, version in CREDITS_CONFIG["reviewed"].items():
         shipped = rows[name][0] if name == "pyodide" else metadata.version(name)
         assert shipped == version, f"review credits.toml for {name} {shipped}"
-    assert rows[PLOTLY_PACKAGE][0] == rows["plotly.js"][0]
+    small_plotly = (site / "alive" / labs["plotly"]).read_text(encoding="utf-8")
+    assert f" v{rows['plotly.js'][0]}\n" in small_plotly[:300]
     built = labs["lock"]["info"]
-    assert rows["CPython"][0] == built["python"]
+    assert rows["CPython"][0] == built["python"] == PYODIDE_MARKERS["python_full_version"]
     assert f"emscripten_{rows['Emscripten'][0].replace('.', '_')}" == built["platform"]
     for entry in CREDITS_CONFIG["bundled"]:
         if "version" in entry:

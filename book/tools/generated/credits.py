@@ -14,7 +14,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any
 
-from book.tools.runtime.bundle import LUA_PACKAGE, PLOTLY_PACKAGE, distributions
+from book.tools.runtime.bundle import LUA_PACKAGE, distributions
 from book.tools.runtime.editor import BUNDLER
 
 CREDITS_PAGE = "book/credits"
@@ -97,7 +97,6 @@ def sections(root: Path) -> list[Section]:
     packages = {name: catalog.npm_package(name) for name in catalog.npm_packages()}
     pyodide = packages.pop("pyodide")
     lua = packages.pop(LUA_PACKAGE)
-    plotly = packages.pop(PLOTLY_PACKAGE)
     markdown = [packages.pop(name) for name in ("marked", "dompurify")]
     search = [packages.pop(name) for name in ("minisearch", "stemmer")]
     bundled = distributions()
@@ -138,7 +137,7 @@ def sections(root: Path) -> list[Section]:
             "Pages and charts",
             "[Jupyter Book](https://jupyterbook.org/) builds the pages. Their charts, scripts,"
             " styles and icons come from these projects.",
-            [plotly, *catalog.listed("bundled"), *map(catalog.distribution, theme)],
+            [*catalog.listed("bundled"), *map(catalog.distribution, theme)],
         ),
     ]
 

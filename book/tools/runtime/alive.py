@@ -17,17 +17,21 @@ import io
 import json
 import shutil
 import subprocess
+import tarfile
+import tempfile
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from importlib import metadata
 from pathlib import Path
 from zipfile import ZIP_STORED, ZipFile, ZipInfo
 
+from plotly.offline import get_plotlyjs_version
+
 from book.alive.deferred import MODULE_LIST
 from book.alive.lab_imports import module_name
 from book.tools.node import install
 from book.tools.runtime import bundle
-from book.tools.runtime.bundle import LUA_PACKAGE, PLOTLY_PACKAGE
+from book.tools.runtime.bundle import LUA_PACKAGE
 from book.tools.runtime.editor import WriteFile, publish_modules
 from redislab.i18n import ENGLISH, languages
 
@@ -43,7 +47,7 @@ STARTUP_PACKAGES = ("_pyodide", "pyodide", "encodings", "asyncio", "importlib")
 CELL_DATA = ("notebooks/", "redislab/views/static/")
 """The folders of the data files that only cells read. Labs get all other data files."""
 
-# The timeout for one Node.js script.
+# The timeout for one run of Node.js or npm.
 NODE_SECONDS_MAX = 600
 
 
@@ -85,7 +89,7 @@ def _build_python(source_dir: Path, build_dir: Path) -> Path:
 
     `library.zip` holds the standard library and the third-party packages as bytecode. The folder
     also holds the compressed files for the website: Pyodide's WebAssembly and script, and the
-    optional packages.
+    optional packages. The small build of plotly.js is there too.
     """
     pyodide = build_dir / "node_modules" / "pyodide"
     inputs = [(source_dir / "bytecode.mjs").read_bytes(), (pyodide / "package.json").read_bytes()]
@@ -105,6 +109,7 @@ def _build_python(source_dir: Path, build_dir: Path) -> Path:
     def pack_uncompiled_parts(staging: Path) -> None:
         _gzip_file(pyodide / "pyodide.asm.mjs", staging / "script.bin")
         _gzip_file(pyodide / "pyodide.asm.wasm", staging / "wasm.bin")
+        (staging / "plotly.js").write_bytes(_small_plotly_js())
         optional = []
         for archive, (_, title) in bundle.OPTIONAL_PACKAGES.items():
             files = bundle.installed_files(bundle.optional_distributions(archive))
@@ -145,11 +150,10 @@ def _write_site_files(source_dir: Path, build_dir: Path, python: Path, folder: P
         for stem, part in zip((name, f"more-{name}"), split(archive, modules), strict=True):
             files[stem] = write_hashed(stem, _gzip(part))
     lock = json.loads((pyodide / "pyodide-lock.json").read_text(encoding="utf-8"))
-    plotly = pyodide.parent / PLOTLY_PACKAGE / "plotly-basic.min.js"
     index = {
         "page": write_hashed("page", (source_dir / "page.mjs").read_bytes(), "js"),
         "worker": write_hashed("worker", (source_dir / "worker.mjs").read_bytes(), "js"),
-        "plotly": write_hashed("plotly", plotly.read_bytes(), "js"),
+        "plotly": write_hashed("plotly", (python / "plotly.js").read_bytes(), "js"),
         "sheetStyle": write_hashed("sheet", (source_dir / "sheet.css").read_bytes(), "css"),
         "files": files,
         "sizes": sizes,
@@ -199,6 +203,29 @@ def lua_archive(source_dir: Path, node_modules: Path) -> bytes:
 
 
 _PYODIDE_PARTS = ("script", "wasm", *bundle.OPTIONAL_PACKAGES)
+
+
+def _small_plotly_js() -> bytes:
+    """Download the build of plotly.js that has only the traces of the book's own charts.
+
+    It comes from the release that Python's plotly has in full. The npm package is not installed,
+    because it has 200 dependencies, which the build already contains.
+    """
+    npm = shutil.which("npm") or "npm"  # the full path, because on Windows it is npm.cmd
+    package = f"plotly.js@{get_plotlyjs_version()}"
+    with tempfile.TemporaryDirectory() as folder:
+        _run(
+            f"npm pack {package}",
+            npm,
+            "pack",
+            package,
+            "--loglevel=error",
+            "--pack-destination",
+            folder,
+        )
+        with tarfile.open(next(Path(folder).glob("*.tgz"))) as archive:
+            archive.extract(file := "package/dist/plotly-basic.min.js", folder)
+        return Path(folder, file).read_bytes()
 
 
 def _is_for_labs(file: str, modules: set[str]) -> bool:
@@ -259,13 +286,23 @@ def _gzip_file(source: Path, target: Path) -> None:
 
 def _run_node(script: Path, *arguments: object) -> None:
     """Run one of our scripts with Node.js. Raises RuntimeBuildError if it fails."""
-    command = ["node", str(script), *map(str, arguments)]
+    _run(script.name, "node", script, *arguments)
+
+
+def _run(name: str, *command: object) -> None:
+    """Run a command. Raises RuntimeBuildError, with this name for the command, if it fails."""
     try:
         done = subprocess.run(
-            command, capture_output=True, text=True, check=False, timeout=NODE_SECONDS_MAX
+            list(map(str, command)),
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=NODE_SECONDS_MAX,
         )
     except subprocess.TimeoutExpired:
-        raise RuntimeBuildError(f"{script.name} timed out after {NODE_SECONDS_MAX} s") from None
+        raise RuntimeBuildError(f"{name} timed out after {NODE_SECONDS_MAX} s") from None
+    except OSError as error:
+        raise RuntimeBuildError(f"{name}: {error}") from None
     if done.returncode:
-        stderr_lines = (done.stderr.strip() or "no error output").splitlines()
-        raise RuntimeBuildError(f"{script.name}: {stderr_lines[-1]:.200}")
+        message = " ".join(done.stderr.split()) or "no error output"
+        raise RuntimeBuildError(f"{name}: {message:.300}")

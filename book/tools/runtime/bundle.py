@@ -33,12 +33,9 @@ OPTIONAL_PACKAGES = {
 LUA_PACKAGE = "wasmoon-lua5.1"
 """The npm package that has Lua 5.1 as WebAssembly, which takes the place of lupa in a page."""
 
-PLOTLY_PACKAGE = "plotly.js-basic-dist-min"
-"""The npm package with the small build of plotly.js, which is enough for the book's own charts."""
-
 PYODIDE_MARKERS = {
     "python_version": "3.14",
-    "python_full_version": "3.14.0",
+    "python_full_version": "3.14.2",
     "sys_platform": "emscripten",
     "platform_system": "Emscripten",
     "platform_machine": "wasm32",

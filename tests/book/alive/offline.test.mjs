@@ -74,7 +74,7 @@ async function dispatch(type, properties = {}) {
   await Promise.all(jobs);
   return response;
 }
-/** @type {(path: string, options?: {mode?: string, cache?: string, method?: string}, client?: string) => Promise<Response | undefined>} */
+/** @type {(path: string, options?: {mode?: string} & Pick<RequestInit, "cache" | "method">, client?: string) => Promise<Response | undefined>} */
 function request(path, { mode = "cors", ...options } = {}, client = "tab") {
   const made = Object.defineProperty(new Request(new URL(path, ROOT), options), "mode", { value: mode });
   return dispatch("fetch", { request: made, clientId: client, resultingClientId: client });
