@@ -11,8 +11,6 @@ packages. A lab in the simulated world runs without threads, sockets or Jupyter.
 The website's API reference lists the public packages. Every other import path is internal.
 """
 
-from __future__ import annotations
-
 import os
 from importlib import import_module
 from typing import TYPE_CHECKING
@@ -89,7 +87,7 @@ _MODULE_BY_EXPORT = {
 }
 
 
-def load_ipython_extension(shell: InteractiveShell) -> None:
+def load_ipython_extension(shell: "InteractiveShell") -> None:  # noqa: UP037 - for `help`
     """Register `%redis` and `%%redis`, and call `explain_errors`, for `%load_ext redislab`."""
     # Imported here, so that `from redislab import *` works without IPython.
     import_module("redislab.magics").load_ipython_extension(shell)

@@ -40,8 +40,9 @@ def test_server_falls_back_to_a_free_port_and_stops_on_ctrl_c(served):
     address = next(line for line in lines if "http://" in line).split()[-1]
     with urllib.request.urlopen(address, timeout=10) as response:
         assert b"hello" in response.read()
-    with pytest.raises(urllib.error.HTTPError, match="404"):
+    with pytest.raises(urllib.error.HTTPError, match="404") as missing:
         urllib.request.urlopen(f"{address}no-such-page.html", timeout=10)
+    missing.value.close()
     process.send_signal(signal.SIGINT)
     out, err = process.communicate(timeout=10)
     assert (process.returncode, out.strip(), err.strip()) == (

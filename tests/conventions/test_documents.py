@@ -31,6 +31,7 @@ EXTERNAL_NAMES_BY_DOCUMENT = {
     "appendix-spring-boot.md": {"RedisTemplate"},
     "deploy-the-stack.md": {"authorized_keys", "ssh_host_ed25519_key"},
     "make-it-your-course.md": {"stock.ipynb", "book/credits", "book/run"},
+    "test-your-application.md": {"lib_name", "lib_version"},
     "write-an-incident.md": {"leak.py"},
     "runbooks-cluster.md": {"OnDelete"},
     "how-to-run.md": {"random.py", "redis.py", "yaml.py"},

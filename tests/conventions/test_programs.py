@@ -7,7 +7,6 @@ import shutil
 
 import pytest
 
-from book.tools import node
 from tests import programs
 from tests.conventions.source_files import ROOT, project_files, relative_name, syntax_tree
 from tests.prerequisites import OPTIONAL_IN_CI, needs
@@ -15,10 +14,10 @@ from tests.versions import packages
 
 SKIP = re.compile(r"(pytest\.)?(mark\.)?(skip|skipif|importorskip)|unittest\.[sS]kip\w*")
 LOOKUP = re.compile(r"\b(which|server_here|server_path|programs_folder)\(")
-# A test may be skipped for the operating system, or for the version of Python, redis-py or Redis.
+# A test may be skipped for the operating system, or for the version of Redis.
 PLATFORM_OR_VERSION = re.compile(
-    r"sys\.(platform|version_info)|\.version\b|redis\.VERSION|hasattr\(|psutil\.LINUX|FORK_IS_SAFE"
-    r"|can_drop_handshakes|longdouble|importorskip\('(resource|redis\.\w+)'\)"
+    r"sys\.platform|\.version\b|hasattr\(|psutil\.LINUX|FORK_IS_SAFE"
+    r"|can_drop_handshakes|longdouble|importorskip\('resource'\)"
 )
 OTHER_SKIPS = {
     "tests/prerequisites.py": "is the one way",
@@ -67,11 +66,9 @@ def test_redis_7_0_runs_the_test(run_beside):
     assert len(passed) == 1
 
 
-def test_an_old_node_that_cannot_be_replaced_skips_the_test(run_beside, monkeypatch):
-    monkeypatch.setattr(node, "_fallback_version", lambda: "")
-    monkeypatch.setattr(node.sys, "base_prefix", node.sys.prefix)  # nowhere to install it
-    _, [skipped], _ = run_beside("node", {"node": "v18.20.5", "npm": "10.0.0"})
-    assert "Node.js v18.20.5 is installed, but this needs 20.19+" in skipped.longrepr[2]
+def test_an_old_node_skips_the_test(run_beside):
+    _, [skipped], _ = run_beside("node", {"node": "v24.19.0", "npm": "10.0.0"})
+    assert "redislab needs Node.js 26 or newer" in skipped.longrepr[2]
 
 
 @pytest.mark.parametrize(

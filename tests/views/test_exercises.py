@@ -30,9 +30,10 @@ def test_a_placeholder_is_not_checked(answer):
 
 def test_a_placeholder_that_the_compiler_drops_is_found():
     def double(number):
-        if not ...:  # Python 3.14, as in the browser, drops a plain `if ...:` too
-            return 0
-        return number * 2
+        result = number * 2  # the compiler keeps a function's first constant, even if it is unused
+        if ...:
+            return result
+        return 0
 
     assert ... not in double.__code__.co_consts
     assert check_doubling(double).outcome == "not answered"

@@ -3,6 +3,7 @@
 import inspect
 import math
 import pkgutil
+from annotationlib import Format
 from importlib import import_module
 
 import pytest
@@ -33,7 +34,7 @@ SIM_LAB_CLASSES = [each for each in LAB_CLASSES if each is not BusLab]
 
 def numeric_parameters(function, kind):
     """Return the names of a function's parameters annotated with the type name `kind`."""
-    parameters = inspect.signature(function).parameters.values()
+    parameters = inspect.signature(function, annotation_format=Format.STRING).parameters.values()
     return [each.name for each in parameters if kind in str(each.annotation).split(" | ")]
 
 

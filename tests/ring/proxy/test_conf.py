@@ -102,7 +102,8 @@ def test_messages_are_the_same_without_libyaml(monkeypatch: pytest.MonkeyPatch) 
 
 def test_deep_nesting_does_not_crash_the_parser() -> None:
     """PyYAML composes recursively, and with libyaml it does so in C."""
-    assert "has sequence at depth 0" in rejection_message(f"{'- ' * 100_000}a\n")
+    assert "has sequence at depth 0" in rejection_message(f"{'- ' * 900}a\n")
+    assert "exceeded maximum nesting depth" in rejection_message(f"{'- ' * 100_000}a\n")
 
 
 def test_course_config_is_accepted_unchanged() -> None:

@@ -1,7 +1,6 @@
 """Allocated ports never collide with other processes' ports or the kernel's ephemeral range."""
 
 import contextlib
-import multiprocessing
 import os
 import socket
 import subprocess
@@ -83,21 +82,22 @@ def test_concurrent_processes_never_allocate_the_same_port():
     assert not {*allocated, *buses} & {*ephemeral_ports()}
 
 
-def allocate_into(queue):
-    """Allocate 150 ports and put the list on the queue."""
-    queue.put([ports.free_port() for _ in range(150)])
+FORK_SCRIPT = """
+import os
+from redislab.worlds.real.ports import free_port
+print(free_port(), flush=True)
+child = os.fork()
+os.write(1, b"".join(b"%d " % free_port() for _ in range(150)))
+if child:
+    os.wait()
+"""
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="no fork")
 def test_forked_child_allocates_different_ports_than_parent():
-    context = multiprocessing.get_context("fork")
-    before, queue = ports.free_port(), context.Queue()
-    child = context.Process(target=allocate_into, args=(queue,))
-    child.start()
-    here = [before, *(ports.free_port() for _ in range(150))]
-    there = queue.get(timeout=30)
-    child.join()
-    assert len({*here, *there}) == len(here) + len(there)
+    # In a new process, because this one has threads, with which a fork isn't safe.
+    allocated = subprocess.check_output([sys.executable, "-c", FORK_SCRIPT]).split()
+    assert len(set(allocated)) == len(allocated) == 301
 
 
 def listen_on(port):

@@ -3,6 +3,7 @@
 import asyncio
 import socket
 import warnings
+from contextlib import suppress
 
 import pytest
 
@@ -83,7 +84,8 @@ def test_server_ends_the_connections_that_it_accepted(run, method):
         getattr(server, method)()
         await server.wait_closed()
         assert server_side.is_closing()
-        assert await reader.read() == b""
+        with suppress(ConnectionResetError):  # the simulation's `abort` always sends RST
+            assert await reader.read() == b""
         writer.close()
 
     run(scenario())
