@@ -35,7 +35,6 @@ OPTIONAL_IN_CI = {
         ("firefox-esr", "geckodriver", "WebKitWebDriver", "Xvfb"),
         Exemption("CI installs no browser but Chromium"),
     ),
-    "go": Exemption("Debian's Go is older than go.mod asks for"),
     "python-neo-lzf": Exemption("`make lzf` compiles it", "TESTS_REQUIRE_LZF"),
     "namespaces": Exemption("they need root, and privileges that a container may lack"),
     "ptrace": Exemption("a container may forbid tracing"),

@@ -56,7 +56,7 @@ def is_built(client: str) -> bool:
 
 
 def go_problem() -> str:
-    """Return why this machine's Go can't build the program, or "". Debian's is too old."""
+    """Return why this machine's Go can't build the program, or ""."""
     return run_tool(SOURCES / "go", "go", "list", ".")
 
 

@@ -29,7 +29,7 @@ class Client:
 @contextmanager
 def run_java() -> Iterator[int]:
     """Run the JVM for all Redisson clients, with the client programs' jars, and yield its port."""
-    jars, source = BUILT / "java/target/dependency/*", SOURCES / "local-cache/RedissonCache.java"
+    jars, source = BUILT / "java/target/dependency/*", SOURCES / "localcache/RedissonCache.java"
     command = [find_program("java"), *JVM_OPTIONS, "-cp", str(jars), str(source)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:

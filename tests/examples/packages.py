@@ -45,7 +45,7 @@ def maven_downloads(project, *arguments):
     return Installation(f"maven/{project.name}", inputs, lambda _: run_tool(project, *command))
 
 
-JAVA_LINT_GOALS = ("fmt:check", "checkstyle:check")
+JAVA_LINT_GOALS = ("validate", "fmt:check", "checkstyle:check")
 JAVA_LINTERS = maven_downloads(ROOT / "lint", *JAVA_LINT_GOALS, "-Dfmt.skip", "-Dcheckstyle.skip")
 SPRING_LIBRARIES = maven_downloads(
     ROOT / "examples" / "spring-boot",

@@ -1,8 +1,7 @@
 """The failover harness works in every language, and Java and Go pass their linters.
 
 CI takes one client of each language through a hung master, and the exhaustive tier adds the other
-faults and clients. The Go program is skipped without the version in its `go.mod`, even in CI,
-because Debian's is older.
+faults and clients.
 """
 
 import runpy
@@ -38,8 +37,6 @@ def require(clients):
 @pytest.mark.parametrize("case", sweep([*CASES, *published_schedules()], always=["sentinel-hang"]))
 def test_recommended_settings_recover(case, world):
     clients = ONE_PER_LANGUAGE if (case, world) == ("sentinel-hang", "live") else programs.CLIENTS
-    if problem := programs.go_problem():
-        clients = [client for client in clients if client != "go-redis"]
     require(clients)
     names = [f"{client}/recommended" for client in clients]
     # The stored results are held to 15 seconds. A test can't be, because its machine may be busy.
@@ -50,8 +47,6 @@ def test_recommended_settings_recover(case, world):
         assert None not in (result["recovery"], result["subscriber"]), (name, result)
         assert not result["applied_twice"], (name, result)
         assert not result["leak"], (name, result)
-    if problem:
-        skip_or_fail(f"only the other clients ran: {problem}", "go")
 
 
 @pytest.mark.node
@@ -111,9 +106,10 @@ def test_java_passes_google_java_format_and_checkstyle():
     assert programs.run_tool(ROOT / "lint", "mvn", "--batch-mode", "-o", *JAVA_LINT_GOALS) == ""
 
 
-def test_go_passes_gofmt_and_vet():
+def test_go_passes_gofmt_vet_and_fix():
     if problem := programs.go_problem():
-        skip_or_fail(problem, "go")
+        skip_or_fail(problem)
     folder = programs.SOURCES / "go"
     assert subprocess.check_output(["gofmt", "-d", "."], cwd=folder, text=True) == ""
     assert programs.run_tool(folder, "go", "vet", ".") == ""
+    assert programs.run_tool(folder, "go", "fix", "-diff", ".") == ""

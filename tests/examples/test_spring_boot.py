@@ -1,6 +1,6 @@
 """The Spring Boot example passes with each command of its README, also on older versions.
 
-`spring/LettuceClaimsTest.java` joins its tests, and checks the book's other statements.
+`LettuceClaimsTest.java`, below `spring/`, joins its tests, and checks the book's other statements.
 
 CI runs it with Sentinel and Cluster. The exhaustive tier adds the other profiles, real Redis, and
 Spring Boot 2.7 and 3.5.
@@ -32,7 +32,7 @@ COMMANDS = {
     topology: shlex.split(command)
     for command, topology in re.findall(r"(?m)^\$ (redislab up (\w+) .*mvn test)", README)
 }
-EXTRA = Path(__file__).with_name("spring")
+EXTRA = Path(__file__).with_name("spring") / "com/example/shop"
 PACKAGE = "java/com/example/shop"
 RUN_SECONDS_MAX = 600
 
@@ -46,6 +46,7 @@ TO_BOOT_3 = [
 ]
 TO_BOOT_2 = [
     *TO_BOOT_3,
+    (r"<java\.version>\d+", "<java.version>21"),
     (r"spring\.data\.redis\.", "spring.redis."),
     (r"(?m)^  data:\n((?:    .*\n)+)", lambda found: re.sub(r"(?m)^  ", "", found[1])),
     (r".*uri\.setLibrary.*\n", ""),

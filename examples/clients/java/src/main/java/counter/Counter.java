@@ -3,7 +3,6 @@ package counter;
 import java.util.List;
 import java.util.Scanner;
 import java.util.concurrent.Executors;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToLongFunction;
 
 /** What the three programs share: their addresses and their loop. */
@@ -17,20 +16,17 @@ final class Counter {
 
   /** Increments each key on standard input, and prints it with its count or its error. */
   static void count(ToLongFunction<String> increment) {
-    var callers = Executors.newFixedThreadPool(20);
-    for (var keys = new Scanner(System.in); keys.hasNextLine(); ) {
-      String key = keys.nextLine();
-      callers.execute(() -> System.out.println(key + " " + result(increment, key)));
-    }
-    callers.shutdown();
-    while (!callers.isTerminated()) {
-      LockSupport.parkNanos(10_000_000);
+    try (var callers = Executors.newFixedThreadPool(20)) {
+      for (var keys = new Scanner(System.in); keys.hasNextLine(); ) {
+        String key = keys.nextLine();
+        callers.execute(() -> IO.println(key + " " + result(increment, key)));
+      }
     }
     System.exit(0); // the clients' threads would keep running
   }
 
   static void report(String message) {
-    System.out.println("news " + message);
+    IO.println("news " + message);
   }
 
   private static String result(ToLongFunction<String> increment, String key) {

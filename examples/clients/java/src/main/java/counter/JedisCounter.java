@@ -82,7 +82,7 @@ final class JedisCounter {
       while (!Thread.currentThread().isInterrupted()) {
         try {
           client.subscribe(this, channel);
-        } catch (JedisException error) {
+        } catch (JedisException _) {
           if (heartbeat != null) {
             heartbeat.cancel(false);
           }
@@ -103,7 +103,7 @@ final class JedisCounter {
     }
   }
 
-  public static void main(String[] args) {
+  void main(String[] args) {
     boolean recommended = args[1].equals("recommended");
     UnifiedJedis client = connect(args[0], recommended);
     if (args.length > 2) {
@@ -189,7 +189,7 @@ final class JedisCounter {
     while (true) {
       try {
         client.subscribe(listener, "news");
-      } catch (JedisException error) {
+      } catch (JedisException _) {
         LockSupport.parkNanos(200_000_000);
       }
     }

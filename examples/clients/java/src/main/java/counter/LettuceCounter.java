@@ -73,11 +73,10 @@ final class LettuceCounter {
         };
     for (var sentinel : uri.getSentinels()) {
       var connecting = client.connectPubSubAsync(StringCodec.UTF8, sentinel);
-      connecting.thenAccept(
-          events -> {
-            events.addListener(listener);
-            events.async().subscribe("+switch-master");
-          });
+      connecting.thenAccept(events -> {
+        events.addListener(listener);
+        events.async().subscribe("+switch-master");
+      });
     }
   }
 
@@ -90,7 +89,7 @@ final class LettuceCounter {
     return client;
   }
 
-  public static void main(String[] args) {
+  void main(String[] args) {
     boolean recommended = args[1].equals("recommended");
     if (args[0].equals("cluster")) {
       var seeds = Counter.NODES.stream().map(node -> RedisURI.create("redis://" + node)).toList();

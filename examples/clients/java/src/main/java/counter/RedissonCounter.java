@@ -46,7 +46,7 @@ final class RedissonCounter {
     return connections;
   }
 
-  public static void main(String[] args) {
+  void main(String[] args) {
     boolean recommended = args[1].equals("recommended");
     var config = new Config();
     BaseConfig<?> servers = useServers(config, args[0]);
@@ -59,18 +59,17 @@ final class RedissonCounter {
       Counter.count(key -> incrementInBatch(client, key, args[2].equals("transactions")));
     }
     var topic = client.getTopic("news", StringCodec.INSTANCE);
-    topic.addListener(String.class, (channel, message) -> Counter.report(message));
-    Counter.count(
-        key -> {
-          try {
-            return client.getAtomicLong(key).incrementAndGet();
-          } catch (RedisReadonlyException error) {
-            if (connections != null) {
-              connections.close(); // Redisson opens them again
-            }
-            throw error;
-          }
-        });
+    topic.addListener(String.class, (_, message) -> Counter.report(message));
+    Counter.count(key -> {
+      try {
+        return client.getAtomicLong(key).incrementAndGet();
+      } catch (RedisReadonlyException error) {
+        if (connections != null) {
+          connections.close(); // Redisson opens them again
+        }
+        throw error;
+      }
+    });
   }
 
   private static long incrementInBatch(RedissonClient client, String key, boolean atomic) {
@@ -78,7 +77,7 @@ final class RedissonCounter {
     var batch = client.createBatch(BatchOptions.defaults().executionMode(mode));
     batch.getAtomicLong(key).incrementAndGetAsync();
     batch.getAtomicLong(key).expireAsync(Duration.ofHours(1));
-    return (Long) batch.execute().getResponses().get(0);
+    return (Long) batch.execute().getResponses().getFirst();
   }
 
   private static BaseConfig<?> useServers(Config config, String deployment) {

@@ -76,12 +76,11 @@ class Reconnector implements ClientResourcesBuilderCustomizer, NettyCustomizer {
         var ping = new AsyncCommand<>(new Command<>(CommandType.PING, output));
         socket.writeAndFlush(ping);
         ping.orTimeout(3, TimeUnit.SECONDS)
-            .whenComplete(
-                (reply, error) -> {
-                  if (error instanceof TimeoutException) {
-                    socket.close();
-                  }
-                });
+            .whenComplete((reply, error) -> {
+              if (error instanceof TimeoutException) {
+                socket.close();
+              }
+            });
       }
     }
   }

@@ -31,11 +31,10 @@ class ListenerTest {
         redis.opsForStream().add("orders", Map.of("name", "apple"));
         patiently().until(() -> received.contains("order"));
         patiently()
-            .until(
-                () -> {
-                  redis.convertAndSend("news", "");
-                  return received.contains("news");
-                });
+            .until(() -> {
+              redis.convertAndSend("news", "");
+              return received.contains("news");
+            });
       } finally {
         orders.stop();
         news.destroy();

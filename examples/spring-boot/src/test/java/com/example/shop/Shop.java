@@ -60,9 +60,8 @@ record Shop(ConfigurableApplicationContext context) implements AutoCloseable {
 
   private static Shop run(
       SpringApplicationBuilder builder, Consumer<BeanDefinitionRegistry> edit, String... more) {
-    builder.initializers(
-        context ->
-            context.addBeanFactoryPostProcessor(b -> edit.accept((BeanDefinitionRegistry) b)));
+    builder.initializers(context ->
+        context.addBeanFactoryPostProcessor(b -> edit.accept((BeanDefinitionRegistry) b)));
     var arguments = Stream.concat(Stream.of(QUIET), Stream.of(more)).toArray(String[]::new);
     return new Shop(builder.sources(ShopApplication.class).run(arguments));
   }

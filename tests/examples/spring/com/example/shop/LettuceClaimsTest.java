@@ -157,10 +157,8 @@ class LettuceClaimsTest {
       observer.clientKill(KillArgs.Builder.id(id));
       // Commands keep their order, so once this one has arrived, so has any replay.
       patiently()
-          .until(
-              () ->
-                  client.async().set(key + ":end", "") != null
-                      && observer.exists(key + ":end") > 0);
+          .until(() ->
+              client.async().set(key + ":end", "") != null && observer.exists(key + ":end") > 0);
       return observer.get(key);
     }
   }

@@ -42,12 +42,11 @@ class OtherLibrariesTest {
     try (var shop = Shop.start("sentinel", "--spring.session.data.redis.repository-type=indexed")) {
       var expired = new CopyOnWriteArrayList<String>();
       shop.context()
-          .addApplicationListener(
-              event -> {
-                if (event instanceof SessionExpiredEvent session) {
-                  expired.add(session.getSessionId());
-                }
-              });
+          .addApplicationListener(event -> {
+            if (event instanceof SessionExpiredEvent session) {
+              expired.add(session.getSessionId());
+            }
+          });
       var sessions = shop.context().getBean(RedisIndexedSessionRepository.class);
       String before = saveBriefSession(sessions);
       patiently().until(() -> expired.contains(before));

@@ -1,3 +1,5 @@
+package localcache;
+
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -20,12 +22,12 @@ import org.redisson.config.Config;
  * <p>A connection sends "URL SETTING TTL", and then lines of "KEY" to read or "KEY VALUE" to write.
  */
 final class RedissonCache {
-  public static void main(String[] args) throws IOException {
+  void main() throws IOException {
     var server = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"));
-    System.out.println(server.getLocalPort());
+    IO.println(server.getLocalPort());
     while (true) {
       var socket = server.accept();
-      new Thread(() -> serve(socket)).start();
+      Thread.startVirtualThread(() -> serve(socket));
     }
   }
 
