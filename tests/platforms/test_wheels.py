@@ -19,6 +19,8 @@ from tests.conventions.test_versions import PYTHON_VERSION, constraints, require
 from tests.prerequisites import skip_or_fail
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.integration
+
 MAKEFILE = (ROOT / "Makefile").read_text(encoding="utf-8")
 SYSTEMS = {
     "Linux": "x86_64-unknown-linux-gnu",
@@ -35,7 +37,6 @@ def uv_cache(tmp_path_factory):
     return tmp_path_factory.mktemp("uv")
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("system", sweep(SYSTEMS, always=["Intel Macs"]))
 def test_everything_that_make_installs_has_a_wheel(system, uv_cache):
     extras = " ".join(re.findall(r"\$\(INSTALL\) (.+)", MAKEFILE)).split()

@@ -9,7 +9,7 @@ from typing import Any
 from redislab import SingleLab
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.arguments import WorldName
-from redislab.lessons.caching.shop import open_shop
+from redislab.lessons.caching.shop import MemoryDatabase, open_shop
 from redislab.views import Bar, Figure, Outcome, Slider, Table, exercise, expect, require
 from redislab.views.lessons.cached_pages import CachedPagesView
 
@@ -75,7 +75,7 @@ class _SlowDatabase:
         self.queries = 0
 
     def execute(self, *args: Any) -> sqlite3.Cursor:
-        snapshot = sqlite3.connect(":memory:")  # a cursor reads its rows only when asked
+        snapshot = MemoryDatabase()  # a cursor reads its rows only when asked
         self._db.backup(snapshot)
         self.queries += 1
         if self.queries == self._query:

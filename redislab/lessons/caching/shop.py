@@ -13,9 +13,20 @@ PRODUCTS = (
 )
 
 
+class MemoryDatabase(sqlite3.Connection):
+    """An empty in-memory database that closes when it is dropped, so a cell needn't close it."""
+
+    def __init__(self) -> None:
+        # The garbage collector runs in any thread.
+        super().__init__(":memory:", check_same_thread=False)
+
+    def __del__(self) -> None:
+        self.close()
+
+
 def open_shop() -> sqlite3.Connection:
     """Return a new in-memory database with the table ``products(id, name, category, price)``."""
-    db = sqlite3.connect(":memory:")
+    db = MemoryDatabase()
     db.execute(
         "CREATE TABLE products (id INTEGER PRIMARY KEY, name TEXT, category TEXT, price INTEGER)"
     )
