@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from redislab import SingleLab
-from redislab.caching import Application, ApplicationError, Arrival, Workload, watchdog
+from redislab.caching import Application, ApplicationError, Arrival, Workload, guard, watchdog
 from tests.waiting import until
 
 
@@ -149,12 +149,11 @@ def lab(request, monkeypatch):
         yield lab
 
 
-# A live lab's thread gets no signals, so it needs `sys.monitoring`.
-@pytest.fixture(params=["sim", "live"])
-def interruptible_lab(request, monkeypatch):
-    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
-    with SingleLab(request.param) as lab:
-        yield lab
+@pytest.fixture
+def interruptible_lab(lab, monkeypatch):
+    # The interrupt counts CPU time, so on a busy machine a live lab would be called stuck first.
+    monkeypatch.setattr(guard, "_STUCK_SPINS", 400)
+    return lab
 
 
 @pytest.mark.parametrize(

@@ -1,14 +1,10 @@
 """Run redis-cli in a pseudo-terminal and capture its screen output."""
 
-import contextlib
 import errno
-import fcntl
 import os
-import pty
 import re
 import select
-import signal
-import struct
+import subprocess
 import termios
 import time
 from typing import Self
@@ -28,6 +24,29 @@ def redis_cli_path() -> str:
     return needs("redis-cli")
 
 
+def start_redis_cli(
+    server: Address, *options: str, columns: int = COLUMNS
+) -> tuple[subprocess.Popen, int]:
+    """Start redis-cli in a pseudo-terminal, and return its process and the terminal's master.
+
+    `pty.fork` would be shorter, but it isn't safe in a process with threads.
+    """
+    master, slave = os.openpty()
+    # Set the size first; otherwise redis-cli queries the terminal for the cursor position.
+    termios.tcsetwinsize(slave, (ROWS, columns))
+    # A terminal that a new session opens becomes its controlling one, so Ctrl-C sends SIGINT.
+    shell = ["sh", "-c", 'exec "$@" <>"$0"', os.ttyname(slave)]
+    process = subprocess.Popen(
+        [*shell, redis_cli_path(), "-p", str(server.port), *options],
+        stdout=slave,
+        stderr=slave,
+        env=os.environ | {"TERM": "xterm", "HOME": "/nonexistent", "LC_ALL": "C"},
+        start_new_session=True,
+    )
+    os.close(slave)
+    return process, master
+
+
 class Terminal:
     """A context manager that runs redis-cli in a pseudo-terminal.
 
@@ -37,15 +56,8 @@ class Terminal:
     """
 
     def __init__(self, server: Address, *options: str) -> None:
-        argv = [redis_cli_path(), "-p", str(server.port), *options]
         self._port = server.port
-        self.pid, self._fd = pty.fork()
-        if self.pid == 0:
-            # Set the size first; otherwise redis-cli queries the terminal for the cursor position.
-            size = struct.pack("HHHH", ROWS, COLUMNS, 0, 0)
-            fcntl.ioctl(0, termios.TIOCSWINSZ, size)
-            os.environ.update(TERM="xterm", HOME="/nonexistent", LC_ALL="C")
-            os.execv(argv[0], argv)
+        self._process, self._fd = start_redis_cli(server, *options)
         self._output = b""
         self._search_from = 0
 
@@ -53,10 +65,8 @@ class Terminal:
         return self
 
     def __exit__(self, *_: object) -> None:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(self.pid, signal.SIGKILL)
-        with contextlib.suppress(ChildProcessError):
-            os.waitpid(self.pid, 0)
+        self._process.kill()
+        self._process.wait()
         os.close(self._fd)
 
     def press(self, keys: bytes) -> None:
@@ -84,7 +94,7 @@ class Terminal:
         deadline = time.monotonic() + TIMEOUT_S
         while time.monotonic() < deadline:
             self._read(0.02)
-            if os.waitpid(self.pid, os.WNOHANG)[0]:
+            if self._process.poll() is not None:
                 while self._read(0):
                     pass
                 return

@@ -1,14 +1,13 @@
 """redis-cli's help and hints, which come from COMMAND DOCS, match those of real Redis."""
 
 import os
-import pty
 import re
 import select
 import subprocess
-import termios
 
 import pytest
 
+from tests.clients.terminal import start_redis_cli
 from tests.prerequisites import needs
 from tests.servers import Address, Wire
 
@@ -61,11 +60,7 @@ def test_help_shows_our_summary(our_redis: Address) -> None:
 
 def hints(address: Address, typed: str) -> list[bytes]:
     """Type into redis-cli, and return the displayed line with its hint after each keystroke."""
-    process, terminal = pty.fork()
-    if process == 0:
-        termios.tcsetwinsize(0, (40, 200))
-        os.environ.update(TERM="xterm", HOME="/nonexistent")
-        os.execv(redis_cli_path(), ["redis-cli", "-p", str(address.port)])
+    process, terminal = start_redis_cli(address, columns=200)
     try:
         prompt = b""
         while not prompt.endswith(b"> "):
@@ -78,7 +73,7 @@ def hints(address: Address, typed: str) -> list[bytes]:
         return lines
     finally:
         os.close(terminal)
-        os.waitpid(process, 0)
+        process.wait()
 
 
 def read_terminal(terminal: int) -> bytes:

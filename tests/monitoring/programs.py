@@ -10,6 +10,7 @@ import shlex
 import shutil
 import subprocess
 import tempfile
+import urllib.error
 import urllib.parse
 import urllib.request
 from collections.abc import Mapping, Sequence
@@ -83,6 +84,9 @@ class WebProgram(Program):
     def is_ready(self) -> bool:
         try:
             return bool(self.get(self.READY_PATH))
+        except urllib.error.HTTPError as reply:
+            reply.close()
+            return False
         except OSError:
             return False
 
