@@ -30,7 +30,7 @@ from redislab import paths
 
 LINT_FOLDER = ROOT / "lint"
 JS_SUFFIXES = (".js", ".mjs", ".cjs", ".d.ts")
-JS_ENVIRONMENTS = {
+JS_ENVIRONMENTS: dict[str, dict[str, object]] = {
     "browser": {"lib": ["es2023", "dom", "dom.iterable", "dom.asynciterable"], "types": []},
     "worker": {"lib": ["es2023", "webworker", "webworker.iterable"], "types": []},
     "node": {"lib": ["esnext"], "types": ["node"], "target": "esnext"},

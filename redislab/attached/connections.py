@@ -262,7 +262,7 @@ class _BlockingConnection(redis_adapter.Connection):
     context: ssl.SSLContext | None
 
     def __init__(self, **options: Any) -> None:
-        super().__init__(**_with_login(self.access, options))
+        super().__init__(**_with_login(self.access, options))  # type: ignore[no-untyped-call]
 
     def open_socket(self) -> socket.socket:
         requested = self.host, self.port

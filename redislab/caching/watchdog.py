@@ -256,18 +256,14 @@ class _Monitor:
                 self._watched.remove(own)
                 self._set_events(own.difference(*self._watched), 0)
                 if not self._watched and self._tool is not None:
-                    self._register(None)
+                    _register(self._tool, None)
                     sys.monitoring.free_tool_id(self._tool)
 
     def _claim_tool(self) -> None:
         self._tool = next((each for each in _TOOL_IDS if not sys.monitoring.get_tool(each)), None)
         if self._tool is not None:
             sys.monitoring.use_tool_id(self._tool, "redislab")
-            self._register(_on_event)
-
-    def _register(self, callback: Callable[..., None] | None) -> None:
-        for event in (sys.monitoring.events.JUMP, sys.monitoring.events.PY_START):
-            sys.monitoring.register_callback(self._tool, event, callback)
+            _register(self._tool, _on_event)
 
     def _set_events(self, codes: Iterable[CodeType], events: int) -> None:
         if self._tool is not None:
@@ -276,6 +272,11 @@ class _Monitor:
 
 
 _monitor = _Monitor()
+
+
+def _register(tool: int, callback: Callable[..., None] | None) -> None:
+    for event in (sys.monitoring.events.JUMP, sys.monitoring.events.PY_START):
+        sys.monitoring.register_callback(tool, event, callback)
 
 
 def _on_event(*_: object) -> None:

@@ -155,7 +155,7 @@ class PublishedPorts:
 
     def connect(self) -> Attempt:
         """From outside, ask the Sentinel for the master, and send that a PING."""
-        sentinel = self._client(self._public["sentinel-1"])
+        sentinel: Any = self._client(self._public["sentinel-1"])
         host, port = sentinel.sentinel_get_master_addr_by_name(_SERVICE)
         try:
             self._client((host, int(port))).ping()
@@ -175,7 +175,7 @@ class PublishedPorts:
         self._world.containers.put_outside("sentinel-2")
         self._world.start(NodeSpec("sentinel-2", {"sentinel": lines}, "sentinel", container="ips"))
         self._world.run_for(5)
-        client = self._world.client("sentinel-2", OBSERVER)
+        client: Any = self._world.client("sentinel-2", OBSERVER)
         peers = client.sentinel_sentinels(_SERVICE)
         return {f"{each['ip']}:{each['port']}": not each["is_sdown"] for each in peers}
 

@@ -256,7 +256,8 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
     def _view_of(self, sentinel: str) -> tuple[int, str]:
         """Return a Sentinel's configuration epoch, and the master that it sends clients to."""
         state = self.send(sentinel, "SENTINEL MASTER", self.lab.service)
-        _, port = self.client(sentinel).sentinel_get_master_addr_by_name(self.lab.service)
+        client: Any = self.client(sentinel)
+        _, port = client.sentinel_get_master_addr_by_name(self.lab.service)
         names = {each.port: each.name for each in self.lab.servers}
         return int(state["config-epoch"]), names[int(port)]
 

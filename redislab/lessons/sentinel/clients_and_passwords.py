@@ -236,7 +236,7 @@ def _intercept_replies(
     Returns:
         A list that collects the replies. The check ends if it grows too long.
     """
-    connection = client.connection_pool.get_connection()
+    connection: Any = client.connection_pool.get_connection()
     client.connection_pool.release(connection)
     read = connection.read_response
     replies: list[object] = []
