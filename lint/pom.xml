@@ -17,7 +17,8 @@
     <plugins>
       <plugin>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.8.0</version>
+        <!-- Later versions don't load on Maven 3.8, which then never shows the message below. -->
+        <version>3.7.0</version>
         <executions>
           <execution>
             <goals>

@@ -154,7 +154,7 @@ def _context(config: Config, side: ssl._SSLMethod) -> ssl.SSLContext:
     disabled = _disabled_protocols(config.tls_protocols or _DEFAULT_PROTOCOLS)
     with warnings.catch_warnings():
         # Python prefers a version range, but the configuration may skip a version.
-        warnings.simplefilter("ignore", DeprecationWarning)
+        warnings.filterwarnings("ignore", "ssl.OP_NO_SSL", DeprecationWarning, __name__)
         context.minimum_version = ssl.TLSVersion.MINIMUM_SUPPORTED
         context.options |= disabled
     _load_certificate(context, config, outgoing=side is ssl.PROTOCOL_TLS_CLIENT)

@@ -42,7 +42,7 @@ client = lab.client()
 client.set("a", 1)
 with warnings.catch_warnings():
     # An open lab has a thread, and Python warns about any fork with threads.
-    warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
+    warnings.filterwarnings("ignore", ".* is multi-threaded", module="multiprocessing|__main__")
     worker = multiprocessing.get_context("fork").Process(target=use)
     worker.start()
     worker.join()

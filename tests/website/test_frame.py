@@ -410,7 +410,7 @@ def check_phone_navigation(reader):
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.filterwarnings("ignore:setting remote_server_addr")  # in Selenium's WebKit driver
+@pytest.mark.filterwarnings("ignore:setting remote_server_addr::selenium.webdriver.*")  # WebKit
 @pytest.mark.parametrize(
     ("name", "scope"), sweep([("chromium", "one"), *((name, "all") for name in BROWSERS)])
 )

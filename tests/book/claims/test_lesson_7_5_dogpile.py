@@ -111,7 +111,7 @@ def test_distributed_lock_never_expires_by_default(lab):
     assert lock_ttls == [-1]
 
 
-@pytest.mark.filterwarnings("ignore:Call to deprecated setex")  # inside dogpile.cache
+@pytest.mark.filterwarnings("ignore:Call to deprecated setex::dogpile.cache.backends.redis")
 def test_configuration_in_the_lesson_lets_the_lock_and_the_value_expire(lab):
     notebook = read_notebook(ROOT / "notebooks/07-caching/stampede.ipynb")
     text = "\n".join(cell.source for cell in notebook.cells)

@@ -200,7 +200,7 @@ async def every_cart_is_in_its_bucket(t, source):
 
 @fix("hot-keys", "tracking", fragment="def cached_get", fails_with=NO_TRACKING)
 async def local_copy_is_invalidated(t, source):
-    names = {"lab": SimpleNamespace(client=t.connect_blocking)}
+    names = {"__name__": "lesson", "lab": SimpleNamespace(client=t.connect_blocking)}
     exec(statements(source, "listener", "def cached_get"), names)
     t.stack.callback(names["listener"].close)
     get = names["cached_get"]

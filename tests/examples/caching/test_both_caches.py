@@ -297,7 +297,7 @@ def test_interrupted_thread_does_not_block_its_key(new_cache, db):
     assert cache.get("tea") == 10
 
 
-@pytest.mark.filterwarnings("ignore:.*multi-threaded.*fork:DeprecationWarning")
+@pytest.mark.filterwarnings("ignore:.*multi-threaded.*fork::multiprocessing.popen_fork")
 def test_forked_worker_stops_bypassing_a_key_whose_invalidation_had_failed(new_cache, lab):
     def work():
         until(lambda: cache.get("tea") == 10 and cache.counts["hits"])

@@ -71,8 +71,9 @@ def variants(kind, fault):
         yield fix, fix.hash_tag or UNTAGGED in limits, limits & {kind} or limits & {fault}
 
 
-@pytest.mark.filterwarnings("ignore:Call to deprecated setex")  # by dogpile.cache
-@pytest.mark.filterwarnings("ignore:Call to deprecated client_tracking_on")  # on Cluster only
+@pytest.mark.filterwarnings("ignore:Call to deprecated setex::dogpile.cache.backends.redis")
+# redis-py deprecates it on Cluster only, where no lesson calls it.
+@pytest.mark.filterwarnings("ignore:Call to deprecated client_tracking_on::lesson")
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize(
     ("kind", "advice_server"),
