@@ -7,7 +7,7 @@ import pytest
 from selenium.webdriver import ActionChains, Keys
 
 from book.tools.lessons import lessons
-from redislab.views import Recording, recording_html
+from redislab.views import Bar, Figure, Outcome, Recording, Slider, recording_html
 from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE, ROOT, Reader
 from tests.tiers import sweep
 from tests.views.test_sliders import LESSONS_WITH_FIGURES
@@ -88,10 +88,21 @@ def figures(site):
     return found
 
 
+def crowded_scale(length):
+    """Return a figure whose scale ends at this value, which a lesson might measure."""
+
+    def draw(divisor):
+        return Outcome(f"Divided by {divisor}.", Bar("wait", length / divisor))
+
+    slider = Slider("divisor", [1, 2])
+    return Figure(f"Up to {length}", draw, slider, unit="ms", source="Made up.").recording
+
+
 @pytest.fixture
 def open_figures(figures, chromium, tmp_path):
     """Return a function that opens all figures on one page, as a notebook's output has them."""
     recordings = [each for lesson in figures.values() for each in lesson]
+    recordings += map(crowded_scale, (0.016, 120, 160, 1000, 8000, 20_000))
     page = tmp_path / "figures.html"
     head = (
         '<!doctype html><meta charset="utf-8"><meta name="viewport" content="width=device-width">'
