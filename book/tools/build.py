@@ -113,14 +113,14 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     served_site = ServedSite(sites[0], options.port, terminal) if options.serve else None
     if served_site:
         served_site.show_welcome_page()
-    node_problem = _check_node(root, terminal)
+    node_error = _check_node(root, terminal)
     labs = served_site.start_labs(english) if served_site else None
     problems: list[str] = []
     updates = []
     for site in sites:
         if len(sites) > 1:
             terminal.write_line(f"Edition: {site.edition.name}")
-        if not node_problem:
+        if not node_error:
             prepare_lessons(site.edition.folder, terminal.write_line)
         preview = served_site if site is sites[0] else None
         runner = LessonRunner(
@@ -159,7 +159,7 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
         terminal.write_line(f"\nThe book is at {served_site.address}\nCtrl-C stops it.")
     if labs_problem:
         # Last, so that it cannot scroll away. Without Node.js, the labs' own error is a symptom.
-        print(f"\n{NO_LABS_MESSAGE}\n{node_problem or labs_problem}", file=sys.stderr, flush=True)
+        print(f"\n{NO_LABS_MESSAGE}\n{node_error or labs_problem}", file=sys.stderr, flush=True)
     if served_site:
         _wait_for_interrupt(terminal)
     return 1 if problems or labs_problem else 0

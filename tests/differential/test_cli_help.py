@@ -7,18 +7,13 @@ import subprocess
 
 import pytest
 
-from tests.clients.terminal import start_redis_cli
-from tests.prerequisites import needs
+from tests.clients.terminal import redis_cli_path, start_redis_cli
 from tests.servers import Address, Wire
 
 pytestmark = pytest.mark.redis
 
 TERMINAL_WAIT_S = 5.0
 _ANSI_COLORS = re.compile(rb"\x1b\[[0-9;]*m")
-
-
-def redis_cli_path() -> str:
-    return needs("redis-cli")
 
 
 def help_of(address: Address, names: list[str]) -> list[str]:
