@@ -18,6 +18,21 @@ BY_HAND = tr_noop("Your instructor will grade this answer.")
 
 
 @dataclass(frozen=True)
+class FailedTest:
+    """One of an instructor's tests that gave less than its points. Only the instructor sees it.
+
+    Attributes:
+        cell: The `grade_id` of the test's cell.
+        line: The line that failed, or "".
+        message: The error, or the points that the test gave.
+    """
+
+    cell: str
+    line: str
+    message: str
+
+
+@dataclass(frozen=True)
 class Mark:
     """The score for one question.
 
@@ -30,6 +45,8 @@ class Mark:
         right: The correct answer, formatted for display.
         why: The explanation of the correct answer.
         overridden: Whether the instructor has set the points.
+        failed_tests: Why one of the instructor's own questions lost points.
+        in_words: The whole text of an answer that the instructor grades by hand, or "".
     """
 
     question: str
@@ -40,6 +57,8 @@ class Mark:
     right: str = ""
     why: str = ""
     overridden: bool = False
+    failed_tests: tuple[FailedTest, ...] = ()
+    in_words: str = ""
 
 
 @dataclass(frozen=True)
