@@ -106,6 +106,11 @@ def decode(
     return Text(content, chosen, is_certain=certain is not None)
 
 
+def decode_table(data: bytes, encoding: str | None) -> Text:
+    """Decode a table of names, or raise EncodingError to ask for its encoding."""
+    return decode(data, encoding, is_table=True)
+
+
 def encoding_name(name: str) -> str:
     """Check the value of an `--encoding` option, as the `type` of an argparse argument."""
     try:
