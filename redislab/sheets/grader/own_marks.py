@@ -1,7 +1,7 @@
 """Score the questions that an instructor wrote: by their tests, or not at all if they are in words.
 
 Feedback quotes only what the student has seen already. Even an error's text could have come from
-a hidden test (`own/running.py`).
+a hidden test (`own/running.py`), so it goes only into `Mark.failed_tests`, for the instructor.
 """
 
 import builtins
@@ -14,7 +14,9 @@ from redislab.sheets.own.written import Written, misplaced, written_cells
 from redislab.sheets.own_sheet import OwnCell, OwnQuestion, OwnSheet, Role
 from redislab.sheets.parsing.forms import TEXT_MAX
 from redislab.sheets.runner.sandbox import CellFailure, Limits
-from redislab.sheets.submissions.records import BY_HAND, Mark, Task
+from redislab.sheets.submissions.records import BY_HAND, FailedTest, Mark, Task
+
+_QUOTE_MAX = 300
 
 
 def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[tuple[Mark, str]]:
@@ -43,12 +45,14 @@ def _mark(
     changed = (x for x in dict.fromkeys([*written, *elsewhere]) if not x.is_unchanged)
     answer = "\n\n".join(each.text.strip("\n") for each in changed if each.text.strip())
     shown = answer if len(answer) <= TEXT_MAX else f"{answer[:TEXT_MAX]} ..."
-    mark = Mark(question.name, 0, question.points, shown)
+    in_words = answer if question.is_in_words else ""
+    mark = Mark(question.name, 0, question.points, shown, in_words=in_words)
     tests = [(x.source, x) for x in results if isinstance(x.source, OwnCell)]
     tests = [(cell, result) for cell, result in tests if cell.role is Role.TEST]
     points = round(sum(result.points for _, result in tests), 2)
     if points >= question.points:
         return replace(mark, points=question.points, words=trc("verdict", "Right.")), ""
+    mark = replace(mark, failed_tests=tuple(_failed_tests(results)))
     if not answer and any(each.is_answer for each in written):
         return replace(mark, words=tr("Not answered.")), ""
     if question.is_in_words and answer:
@@ -59,6 +63,23 @@ def _mark(
     if elsewhere and not doubt:
         doubt = tr("Another cell has an answer too, which its tests may not have seen.")
     return replace(mark, points=points, words=words), doubt
+
+
+def _failed_tests(results: Sequence[Result]) -> Iterator[FailedTest]:
+    """Yield a question's tests that lost points, each with the first error of a cell above it."""
+    cause = ""
+    for result in results:
+        cell, failure = result.source, result.failure
+        error = failure.text[:_QUOTE_MAX] if failure else ""
+        if isinstance(cell, OwnCell) and cell.role is Role.TEST:
+            if failure or result.points < cell.points:
+                loss = error or f"It gave {round(result.points, 2):g} of {cell.points:g} points"
+                yield FailedTest(cell.id, result.line[:_QUOTE_MAX], loss + cause)
+        elif failure and not cause:
+            whose = (
+                f"your cell {cell.number}" if isinstance(cell, OwnCell) else "the student's cell"
+            )
+            cause = f" (after {whose} failed with {error})"
 
 
 def _loss(test: OwnCell, result: Result) -> str:
