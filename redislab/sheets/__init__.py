@@ -19,7 +19,7 @@ question.
 - Questions are in `edition1/` and `edition2/`. `parsing/` reads their answers, and `trials/` runs
   those that are code, through `bridge/`.
 - An instructor's own sheet is in `own_sheet.py`, with the questions that it includes from ours in
-  `selection.py`. `own/` reads and tests it.
+  `selection.py`. `own/` reads and tests it. `markers.py` finds the solutions in any sheet.
 - `roster/` reads the class list, and `handout/` makes the sheets.
 - `submissions/` reads what comes back, `runner/` runs it, and `grader/` grades it.
 - `cli/` is the command.

@@ -25,10 +25,11 @@ import redislab
 from redislab.i18n import ENGLISH, join_sentences, tr, trc, use_language
 from redislab.i18n.catalog import Catalog
 from redislab.i18n.messages import language_code
+from redislab.sheets import markers
 from redislab.sheets.catalog import CatalogEntry
 from redislab.sheets.handout import own_cells
 from redislab.sheets.handout.repository import repository_url
-from redislab.sheets.handout.source_check import HIDDEN_TESTS_BLOCK, check_cells, strip_solutions
+from redislab.sheets.handout.source_check import check_cells, strip_solutions
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.seeds import SAMPLE
 from redislab.sheets.sheet import Sheet
@@ -52,9 +53,6 @@ _VALUE_PLACEHOLDER = re.compile(
     r"(?P<begin><!--=(?P<name>\w+)-->)(?P<before>\n?(?:```\w*\n|`)?)(?P<old>.*?)"
     r"(?P<after>(?:\n```|`)?\n?)(?P<end><!--/-->)",
     re.DOTALL,
-)
-_NBGRADER_MARKERS = re.compile(
-    r"^[ \t]*### (?:BEGIN|END) (?:SOLUTION|HIDDEN TESTS)\n?", re.MULTILINE
 )
 
 
@@ -254,10 +252,7 @@ def for_instructor(entry: CatalogEntry, sheet: Sheet) -> Notebook:
     cells: list[Cell] = []
     for cell in notebook["cells"]:
         if cell["cell_type"] == "code":
-            set_text(
-                cell,
-                _NBGRADER_MARKERS.sub("", HIDDEN_TESTS_BLOCK.sub("", text_of(cell))).rstrip("\n"),
-            )
+            set_text(cell, markers.without(text_of(cell), markers.HIDDEN_TESTS).rstrip("\n"))
         cells.append(cell)
         if name := question_of(cell):
             notes = _markdown_cell(f"{cell.get('id', name)}-notes", instructor_notes(sheet, name))
@@ -316,7 +311,7 @@ def _example(entry: CatalogEntry) -> str:
         if has_tag(cell, "paper-only") or has_tag(cell, "screen-only"):
             continue
         if question_of(cell) == first:
-            code = _NBGRADER_MARKERS.sub("", text_of(cell)).partition("\n")[2]
+            code = markers.without(text_of(cell)).partition("\n")[2]
             break
         prompt = text_of(cell)
     _heading, _points, body = prompt.split("\n\n", 2)

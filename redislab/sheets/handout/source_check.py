@@ -4,28 +4,25 @@ Only the sheet's own answer and check cells have their solutions removed and are
 other cell that is marked as a question or a solution is refused. Plain text and code are allowed.
 """
 
-import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-_SOLUTION_BLOCK = re.compile(
-    r"^[ \t]*### BEGIN SOLUTION\n.*?^[ \t]*### END SOLUTION\n?", re.MULTILINE | re.DOTALL
+from redislab.sheets import markers
+from redislab.sheets.markers import HIDDEN_TESTS, SOLUTION
+
+_DAMAGED = (
+    "has missing or damaged markers, so students would see its solution. Restore its"
+    ' "### BEGIN" and "### END" lines'
 )
-HIDDEN_TESTS_BLOCK = re.compile(
-    r"^### BEGIN HIDDEN TESTS\n.*?^### END HIDDEN TESTS\n?", re.MULTILINE | re.DOTALL
+_UNKNOWN = (
+    "is marked as a question or a solution, but isn't one of this sheet's. It can't be"
+    " graded, and students could see its answer. Move it into a notebook of your own"
 )
-# The markers of nbgrader and Otter, also when they are mistyped.
-ANY_MARKER = re.compile(
-    r"(?i:(?:^|[#=!-])[ \t]*(?:BEGIN|END)[ _-]*(?:SOLUTION|HIDDEN[ _-]*TEST|MARK[ _-]*SCHEME))"
-    r"|(?:#[ \t]*|\*\*)SOLUTION\b",
-    re.MULTILINE,
-)
-_SOLUTION_LABEL = re.compile(r"solution|answer", re.IGNORECASE)
 
 
 def strip_solutions(text: str) -> str:
     """Remove the solutions and hidden tests from the text of a cell."""
-    return HIDDEN_TESTS_BLOCK.sub("", _SOLUTION_BLOCK.sub("", text))
+    return markers.without(text, SOLUTION, HIDDEN_TESTS)
 
 
 def check_cells(cells: Iterable[Mapping[str, Any]], questions: Iterable[str], file: str) -> None:
@@ -44,26 +41,28 @@ def check_cells(cells: Iterable[Mapping[str, Any]], questions: Iterable[str], fi
         nbgrader = metadata.get("nbgrader", {})
         name = nbgrader.get("grade_id", "")
         roles = {(flag, name) for flag in ("solution", "grade", "task") if nbgrader.get(flag)}
-        if roles and roles <= unseen and cell["cell_type"] == "code":
-            unseen -= roles
-            is_exposed = nbgrader.get("solution") and not _SOLUTION_BLOCK.search(text)
-            if not is_exposed and not ANY_MARKER.search(strip_solutions(text)):
-                continue
-            problem = (
-                "has missing or damaged markers, so students would see its solution. Restore its"
-                ' "### BEGIN" and "### END" lines'
-            )
-        elif roles or ANY_MARKER.search(text) or has_solution_label(metadata):
-            problem = (
-                "is marked as a question or a solution, but isn't one of this sheet's. It can't be"
-                " graded, and students could see its answer. Move it into a notebook of your own"
-            )
-        else:
-            continue
-        label = name or text.strip().partition("\n")[0][:40]
-        raise ValueError(f'{file}: cell {number} ("{label}") {problem}.')
+        is_known = bool(roles) and roles <= unseen and cell["cell_type"] == "code"
+        unseen -= roles
+        try:
+            visible = _visible(text, metadata, is_known=is_known, has_role=bool(roles))
+            markers.check_nothing_is_hidden(visible, cell["cell_type"], metadata)
+        except ValueError as problem:
+            label = name or text.strip().partition("\n")[0][:40]
+            raise ValueError(f'{file}: cell {number} ("{label}") {problem}.') from None
 
 
-def has_solution_label(metadata: Mapping[str, Any]) -> bool:
-    """Return whether a cell's metadata or tags call it a solution or an answer."""
-    return any(map(_SOLUTION_LABEL.search, (*metadata, *metadata.get("tags", []))))
+def _visible(text: str, metadata: Mapping[str, Any], *, is_known: bool, has_role: bool) -> str:
+    """Return what students get of a cell, or raise ValueError if that could be a solution."""
+    try:
+        visible = strip_solutions(text)
+    except ValueError:
+        raise ValueError(_DAMAGED if is_known else _UNKNOWN) from None
+    if not is_known and (has_role or visible != text or markers.has_solution_label(metadata)):
+        raise ValueError(_UNKNOWN)
+    if (
+        is_known
+        and metadata["nbgrader"].get("solution")
+        and SOLUTION not in markers.regions_of(text)
+    ):
+        raise ValueError(_DAMAGED)
+    return visible

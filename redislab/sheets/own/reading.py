@@ -8,12 +8,13 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote
 
-from redislab.sheets.handout.source_check import has_solution_label
-from redislab.sheets.own import markers
+from redislab.sheets import markers
 from redislab.sheets.own.grouping import questions_of, title_of
 from redislab.sheets.own.variables import check_variables, usage_of
 from redislab.sheets.own_sheet import (
+    CODE_STUB,
     PLACEHOLDER,
+    TEXT_STUB,
     CellError,
     OwnCell,
     OwnSheet,
@@ -34,6 +35,14 @@ _ROLES = {
     (True, True): Role.WORDS,
     (False, True): Role.TEST,
 }
+_ROLES_WITH = {
+    markers.SOLUTION: (
+        {Role.ANSWER, Role.WORDS},
+        '"Autograded answer" or "Manually graded answer"',
+    ),
+    markers.HIDDEN_TESTS: ({Role.TEST}, '"Autograder tests"'),
+}
+_CODE_OR_COMMENT = re.compile(r"(```.*?```|`[^`\n]*`)|<!--.*?(?:-->|\Z)", re.DOTALL)
 _IN_BRACES = re.compile(r"\{\{( *(\w+)[^{}\n]*)\}\}")
 
 
@@ -70,7 +79,8 @@ def _read_cell(path: Path, number: int, stored: Mapping[str, Any]) -> OwnCell:
     kind, metadata = stored["cell_type"], stored["metadata"]
     try:
         role, name, points = _role_of(kind, metadata)
-        text, visible = markers.split(stored["source"], kind, role)
+        text, visible = _split(stored["source"], kind, role)
+        markers.check_nothing_is_hidden(visible, kind, metadata)
         if kind == "code" and (error := parse(text).error):
             raise ValueError(f"is not valid Python: {error}")  # noqa: TRY301
         if role is Role.TEST and (idle := next(_idle_checks(text), None)):
@@ -82,6 +92,25 @@ def _read_cell(path: Path, number: int, stored: Mapping[str, Any]) -> OwnCell:
     images = stored["attachments"]
     shown = {each: images[each] for each in images if _is_shown(each, visible)}
     return OwnCell(number, name or f"given {number}", kind, role, text, visible, points, "", shown)
+
+
+def _split(source: str, kind: str, role: Role) -> tuple[str, str]:
+    """Return a cell's text without its markers, and the text for students.
+
+    As in nbgrader, a stub replaces each solution, and an answer without markers is all solution.
+    """
+    regions = markers.regions_of(source)
+    for region, (roles, types) in _ROLES_WITH.items():
+        if region in regions and role not in roles:
+            raise ValueError(f"has a marker of {region}, so its nbgrader type must be {types}")
+    stub = CODE_STUB if kind == "code" else TEXT_STUB
+    text, visible = markers.without(source), markers.without(source, *regions, stub=stub)
+    if role in {Role.ANSWER, Role.WORDS} and not regions:
+        visible = stub
+    if kind != "code":
+        # Jupyter doesn't show HTML comments, so their author takes them as hidden.
+        text, visible = (_CODE_OR_COMMENT.sub(r"\1", each) for each in (text, visible))
+    return text.strip("\n"), visible.strip("\n")
 
 
 def _idle_checks(code: str) -> Iterator[str]:
@@ -123,7 +152,7 @@ def _role_of(kind: str, metadata: Mapping[str, Any]) -> tuple[Role, str, float]:
         raise ValueError('has an nbgrader type that can\'t be graded: use "Manually graded answer"')
     role = _ROLES[bool(about.get("solution")), bool(about.get("grade"))]
     if role is Role.GIVEN:
-        if has_solution_label(metadata):
+        if markers.has_solution_label(metadata):
             raise ValueError("is tagged as a solution, but students would see it: remove the cell")
         return role, "", 0
     if role is not Role.WORDS and kind != "code":

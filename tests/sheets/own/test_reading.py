@@ -10,6 +10,7 @@ import pytest
 from redislab.sheets import Sheet
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.handout import notebooks, printing, stamps
+from redislab.sheets.handout.source_check import check_cells
 from redislab.sheets.own.reading import CELLS_MAX, read_own_sheet
 from redislab.sheets.selection import Reference, select
 from redislab.sheets.sheet import sheet_for
@@ -171,6 +172,48 @@ def test_mistake_is_refused_with_its_cell(cells, number, message):
     Path("helpers.py").touch()
     with pytest.raises(ValueError, match=f"quiz.ipynb: cell {number} .*{message}"):
         read_own_sheet(write([*top("5.3"), *cells]))
+
+
+def tagged(source, *tags):
+    return source | {"metadata": source["metadata"] | {"tags": tags}}
+
+
+@pytest.mark.parametrize(
+    "secret",
+    [
+        text("<details>\n<summary>Solution</summary>\n\n```python\nx = 4\n```\n\n</details>"),
+        text("<details><summary>参考答案</summary>4</details>"),
+        text("`x`? <DETAILS open><summary><b>Lösung</b></summary>4</DETAILS>"),
+        text("<details><summary>Hint</summary>2</details> <details>4</details>"),
+        cell("<details><summary>Why?</summary>Because.</details>", "raw"),
+        text("```{dropdown} Answer\n4\n```"),
+        text(":::{toggle}\n4\n:::"),
+        text("````{solution} double\n4\n````"),
+        text("```{admonition} Click\n:name: a\n:class: tip, dropdown\n4\n```"),
+        words("a", f"{solution('4')}\n<details><summary>Solution</summary>4</details>"),
+        tagged(text("It is 4."), "remove-cell"),
+        *(tagged(cell("x = 4"), x) for x in ("remove_cell", "remove-input", "hide-cell")),
+        cell("x = 4") | {"metadata": {"mystnb": {"remove_code_source": True}}},
+    ],
+)
+def test_what_a_fold_or_a_tag_hides_is_not_handed_out(secret):
+    with pytest.raises(ValueError, match=r"cell 6 .* students (would see|could open)"):
+        read_own_sheet(write([*top(), *QUESTION, secret]))
+    with pytest.raises(ValueError, match="cell 1 "):
+        check_cells([secret], [], "ours.ipynb")
+
+
+def test_hints_and_folds_that_give_nothing_away_are_accepted():
+    cells = [
+        text("<details>\n<summary><b>Hint 1</b></summary>Add.</details>"),
+        text("<details><summary>提示</summary>加法</details>\n\n```{dropdown} Hint\nAdd.\n```"),
+        text("`<details>`\n\n```html\n<details>\n```\n<!-- <details> -->\n\n:::{note}\nx\n:::"),
+        tagged(cell("page = '<details>'"), "remove-output"),
+        *QUESTION,
+        tagged(check("unseen", hidden("assert double")), "remove-cell"),
+        words("why", "<details><summary>Solution</summary>Because.</details>"),
+    ]
+    assert read_own_sheet(write([*top(), *cells])).points() == {"double": 2, "why": 2}
 
 
 @pytest.mark.parametrize(
