@@ -1,7 +1,7 @@
 """Turn a user's file into text, such as a class list that a spreadsheet saved in a code page.
 
 A guess can be wrong, and chardet's confidence doesn't tell when. So a command prints `Text.note`,
-and has an `--encoding` option. Configuration files are never guessed: see `wire/plaintext.py`.
+or asks if names depend on it. Configuration files are never guessed: see `wire/plaintext.py`.
 """
 
 import argparse
@@ -9,7 +9,9 @@ import codecs
 import re
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from itertools import combinations
 
 from redislab.i18n import tr
 
@@ -19,32 +21,23 @@ SAVED_ENCODINGS = (
     *(f"cp{page}" for page in range(1250, 1259)),
 )
 """What spreadsheets and editors save. Rarer candidates only mislead chardet about a short file."""
-
-# UTF-32 comes first, because its mark starts with that of UTF-16.
-_BYTE_ORDER_MARKS = {
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-    codecs.BOM_UTF8: "utf-8-sig",
-}
-_SAMPLE_WORDS = 6
-_SAMPLE_CHARACTERS = 60
+_WORD = re.compile(r'[^\s,;|"\\\0-\x1f]+')
 
 
 class EncodingError(ValueError):
     """A file can't be turned into text; the message names the cause."""
 
 
+class Remembered(str):
+    """An encoding that was named for earlier tables, which had these `non_ascii_words`."""
+
+    __slots__ = ("words",)
+    words: list[str]
+
+
 @dataclass(frozen=True)
 class Text:
-    """The text of a file.
-
-    Attributes:
-        content: The text, without a byte-order mark.
-        encoding: The codec that it was read with.
-        is_certain: Whether the file is UTF-8, or names its encoding with a byte-order mark.
-    """
+    """The text of a file. Its encoding is certain if it is UTF-8, or has a byte-order mark."""
 
     content: str
     encoding: str
@@ -55,16 +48,11 @@ class Text:
         """A sentence with the encoding and some words that depend on it, or "" if it is certain."""
         if self.is_certain:
             return ""
-        words = dict.fromkeys(re.findall(r'[^\s,;|"\\\0-\x1f]+', self.content))
-        telling = [word for word in words if not word.isascii()] or [*words]
-        # A word may be a long key, so keep only what is near its first such character.
-        starts = (max(0, _ascii_prefix(word) - 20) for word in telling)
-        sample = " ".join(w[at:] for w, at in zip(telling[:_SAMPLE_WORDS], starts, strict=False))
         return tr(
             'Decoded as {encoding}: "{sample}". If that looks wrong, name another encoding'
             " (--encoding).",
             encoding=self.encoding,
-            sample="".join(c if c.isprintable() else "?" for c in sample[:_SAMPLE_CHARACTERS]),
+            sample=_sample(self.content),
         )
 
 
@@ -85,17 +73,16 @@ def decode(
             though only some of them are in a code page.
         errors: What to do with bytes that the encoding lacks, as in `bytes.decode`.
         among: The encodings to guess from.
-        is_table: Whether to guess from the cells that aren't ASCII. English headings and numbers
-            would outvote the few names among them.
+        is_table: Whether to call `decode_table` instead.
         final: False if `data` is only the beginning, and may end inside a character.
 
     Raises:
         EncodingError: No encoding fits, or the chosen one doesn't.
     """
+    if is_table:
+        return decode_table(data, encoding)
     certain = _certain_encoding(data, final)
-    chosen = certain or encoding or _guess(_telling_cells(data) if is_table else data, among)
-    if chosen is None:
-        raise EncodingError("it is not text in a known encoding: save it as UTF-8")
+    chosen = certain or encoding or _guesses(data, among)[0]
     try:
         content = codecs.getincrementaldecoder(chosen)(errors).decode(data, final)
     except UnicodeError as failure:
@@ -107,8 +94,40 @@ def decode(
 
 
 def decode_table(data: bytes, encoding: str | None) -> Text:
-    """Decode a table of names, or raise EncodingError to ask for its encoding."""
-    return decode(data, encoding, is_table=True)
+    """Decode a table of names, or raise EncodingError with the readings to choose from.
+
+    The guess must confirm the Western reading, or a `Remembered` one. That one also holds for a
+    new version of an earlier table, which has mostly the same words.
+    """
+    earlier = encoding if isinstance(encoding, Remembered) else None
+    if encoding != earlier or _certain_encoding(data, final=True):
+        return decode(data, encoding)
+    # English headings and numbers would outvote the few names. Only UTF-16 and UTF-32 have NULs.
+    cells = [cell for cell in re.split(rb'[,;"\t\r\n]', data) if not cell.isascii()]
+    guesses = _guesses(data if b"\0" in data else b"\n".join(cells), SAVED_ENCODINGS)
+    if guesses[0] in WIDE_ENCODINGS:
+        return decode(data, guesses[0])
+    readings: dict[str, str] = {}
+    for each in filter(None, (earlier, "cp1252", *guesses)):
+        with suppress(UnicodeError):
+            readings.setdefault(data.decode(each), each)
+    content, expected = next(iter(readings.items()), ("", ""))
+    # chardet often takes Western letters for those of another single-byte code page.
+    is_trusted = content == data.decode("cp1252", "replace") or len(content) < len(data)
+    is_confirmed = is_trusted and content == data.decode(guesses[0], "replace")
+    words = non_ascii_words(content)
+    is_known = (
+        earlier and earlier == expected and 2 * len(words.intersection(earlier.words)) > len(words)
+    )
+    if is_known or (is_confirmed and expected in {earlier, "cp1252"}):
+        return Text(content, expected, is_certain=False)
+    # The first cells may be headings, so the question shows the last ones.
+    raise EncodingError(_question(b" ".join(reversed(cells)).split(), [*readings.values()][:5]))
+
+
+def non_ascii_words(text: str) -> set[str]:
+    """Return the words that aren't ASCII."""
+    return {word for word in _WORD.findall(text) if not word.isascii()}
 
 
 def encoding_name(name: str) -> str:
@@ -122,9 +141,12 @@ def encoding_name(name: str) -> str:
 
 
 def _certain_encoding(data: bytes, final: bool) -> str | None:
-    for mark, encoding in _BYTE_ORDER_MARKS.items():
-        if data.startswith(mark):
-            return encoding
+    # chardet knows these marks too, but not before a stray byte, and not in a browser.
+    for wide in ("utf-32", "utf-16"):  # the mark of UTF-32 starts with that of UTF-16
+        if data.startswith(("\ufeff".encode(f"{wide}-le"), "\ufeff".encode(f"{wide}-be"))):
+            return wide
+    if data.startswith(codecs.BOM_UTF8):
+        return "utf-8-sig"
     try:
         codecs.getincrementaldecoder("utf-8")().decode(data, final)
     except UnicodeDecodeError:
@@ -132,20 +154,41 @@ def _certain_encoding(data: bytes, final: bool) -> str | None:
     return None if b"\0" in data[:4] else "utf-8"  # English in UTF-16 is valid UTF-8, too
 
 
-def _guess(data: bytes, among: Sequence[str]) -> str | None:
-    if sys.platform == "emscripten":  # a page would have to download chardet
-        return None
-    import chardet
+def _guesses(data: bytes, among: Sequence[str]) -> list[str]:
+    if sys.platform != "emscripten":  # a page would have to download chardet
+        import chardet
 
-    found = chardet.detect(data, max_bytes=len(data), include_encodings=among, compat_names=False)
-    return found["encoding"]
+        found = chardet.detect_all(
+            data,
+            ignore_threshold=True,
+            max_bytes=len(data),
+            include_encodings=among,
+            compat_names=False,
+        )
+        if names := [each["encoding"] for each in found if each["encoding"]]:
+            return names
+    raise EncodingError("it is not text in a known encoding: save it as UTF-8")
 
 
-def _telling_cells(data: bytes) -> bytes:
-    """Return the cells that aren't ASCII, one per line. In UTF-16, each has a NUL."""
-    cells = re.sub(rb'[,;\t"]', b"\n", data).splitlines(keepends=True)
-    return b"".join(cell for cell in cells if not cell.isascii() or b"\0" in cell)
+def _question(words: list[bytes], choices: list[str]) -> str:
+    """Show each encoding's option, with words that tell it from every other one."""
+    telling = b" ".join(
+        next((w for w in words if w.decode(a, "replace") != w.decode(b, "replace")), b"")
+        for a, b in combinations(choices, 2)
+    )
+    shown = {
+        each: _sample((telling or b" ".join(words)).decode(each, "replace")) for each in choices
+    }
+    return (
+        "its encoding is unclear. Add the option that shows these words correctly. If none does, or"
+        ' if your other tables need another one, save this file as "CSV UTF-8".'
+    ) + "".join(f"\n  --encoding {each:<10} {sample}" for each, sample in shown.items())
 
 
-def _ascii_prefix(word: str) -> int:
-    return next((at for at, char in enumerate(word) if not char.isascii()), 0)
+def _sample(text: str) -> str:
+    """Return a few words that depend on the encoding, safe to print."""
+    words = dict.fromkeys(_WORD.findall(text))
+    # A word may be a long key, so keep only what is near its first such character.
+    ends = (re.search(r".{0,20}[^\0-\x7f].*", word) for word in words if not word.isascii())
+    sample = " ".join(([end[0] for end in ends if end] or [*words])[:6])
+    return "".join(char if char.isprintable() else "?" for char in sample[:60])

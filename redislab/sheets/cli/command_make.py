@@ -8,6 +8,7 @@ from redislab.i18n import ENGLISH, tr, use_language
 from redislab.i18n.messages import language_code
 from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
+from redislab.sheets.cli.encodings import remember_encoding, table_encoding
 from redislab.sheets.cli.student_sheets import StudentSheets, own_sheet_of
 from redislab.sheets.grader.grades import safe_filename
 from redislab.sheets.handout import notebooks, printing
@@ -51,7 +52,7 @@ def roster_of(options: argparse.Namespace) -> Roster | None:
         options.students,
         id_column=options.id_column,
         name_column=options.name_column,
-        encoding=options.encoding,
+        encoding=table_encoding(options),
     )
     print_line(roster.describe())
     return roster
@@ -114,6 +115,7 @@ def make(options: argparse.Namespace) -> int:
         print_line(f"Feedback files to upload to Moodle: {moodle.path}")
     if options.print and ".pdf" not in suffixes:
         print_line("Chromium is not installed, so there are no PDFs. Print the HTML pages instead.")
+    remember_encoding(options)
     if roster is not None or isinstance(chosen, OwnSheet):
         try:
             record_edition(options.key, chosen.name, edition)

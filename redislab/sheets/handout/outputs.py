@@ -1,7 +1,8 @@
 """Write the files of `redislab sheets`: privately, and never over work that can't be made again.
 
 A ledger in each folder has the checksum of every file that a command wrote there, and what the
-file was for. A command may replace only a file that still matches its own entry.
+file was for. A command may replace only a file that still matches its own entry. The ledger beside
+the course key also has the editions that were handed out, and the encoding of the course's tables.
 
 Rewriting the ledger for each file would take quadratic time. So a run appends a file's entry to a
 journal before it writes the file, and moves the journal into the ledger when it ends. An entry in
@@ -18,11 +19,13 @@ from typing import Any
 
 from redislab.sheets.handout import privacy
 from redislab.sheets.handout.course_key import key_file, key_fingerprint, load_key
+from redislab.textfiles import Remembered
 
 LEDGER_FILE = ".redislab-outputs.json"
 JOURNAL_FILE = ".redislab-outputs.log"
-FORMAT_VERSION = 1
-"""The format version of a ledger."""
+FORMAT_VERSION = 2
+"""The format version of a ledger. Version 1 has no encodings."""
+_PARTS = ("files", "editions", "encodings")
 
 
 class Outputs:
@@ -136,27 +139,49 @@ def are_blank_handouts(paths: Iterable[Path]) -> bool:
 
 def handed_out_edition(key_option: str | None, sheet: str) -> int | None:
     """Return the edition of a sheet that `make` last made for a class list with this key."""
-    file = key_file(key_option)
-    if file is None:
-        return None
-    editions = _read_ledger(file.resolve().parent)["editions"]
-    edition = editions.get(_edition_entry(key_option, sheet))
+    edition = _recorded(key_option, "editions", sheet)
     return edition if isinstance(edition, int) else None
 
 
 def record_edition(key_option: str | None, sheet: str, edition: int) -> None:
     """Note in the ledger beside the key file which edition of a sheet the class got."""
+    _record(key_option, "editions", sheet, edition)
+
+
+def recorded_encoding(key_option: str | None) -> Remembered | None:
+    """Return the encoding that was last named for the tables of the course with this key."""
+    match _recorded(key_option, "encodings", "tables"):
+        case {"name": str(name), "words": list(words)}:
+            encoding = Remembered(name)
+            encoding.words = words
+            return encoding
+    return None
+
+
+def record_encoding(key_option: str | None, name: str, words: set[str]) -> None:
+    """Note in the ledger beside the key file the tables' encoding, and the words that it read."""
+    _record(key_option, "encodings", "tables", {"name": name, "words": sorted(words)})
+
+
+def _recorded(key_option: str | None, part: str, name: str) -> object:
+    if (file := key_file(key_option)) is None:
+        return None
+    entries = _read_ledger(file.resolve().parent)[part]
+    return entries.get(_course_entry(key_option, name)) if entries else None
+
+
+def _record(key_option: str | None, part: str, name: str, value: object) -> None:
     if (file := key_file(key_option)) is not None:
         folder = file.resolve().parent
         ledger = _read_ledger(folder)
-        ledger["editions"][_edition_entry(key_option, sheet)] = edition
+        ledger[part][_course_entry(key_option, name)] = value
         privacy.require_ignored([folder / LEDGER_FILE])
         _write_ledger(folder, ledger)
 
 
-def _edition_entry(key_option: str | None, sheet: str) -> str:
+def _course_entry(key_option: str | None, name: str) -> str:
     # By the key's content, so that the entry survives renaming the file.
-    return f"{sheet}/{key_fingerprint(load_key(key_option, may_create=False)[0])}"
+    return f"{name}/{key_fingerprint(load_key(key_option, may_create=False)[0])}"
 
 
 def _checksum(data: bytes) -> str:
@@ -191,17 +216,16 @@ def _read_ledger(folder: Path) -> dict[str, Any]:
 
 def _read_ledger_file(folder: Path) -> dict[str, Any]:
     """Read a folder's ledger alone. A missing or damaged one vouches for nothing."""
-    empty = {"format": FORMAT_VERSION, "files": {}, "editions": {}}
+    parts: dict[str, Any]
     try:
         stored = json.loads((folder / LEDGER_FILE).read_bytes())
-        ledger = {"format": int(stored["format"])} | {
-            part: dict(stored.get(part, {})) for part in ("files", "editions")
-        }
+        version = int(stored["format"])
+        parts = {part: dict(stored.get(part, {})) for part in _PARTS}
     except FileNotFoundError, ValueError, LookupError, TypeError:
-        return empty
-    if int(stored["format"]) > FORMAT_VERSION:
+        version, parts = FORMAT_VERSION, {part: {} for part in _PARTS}
+    if version > FORMAT_VERSION:
         raise ValueError(f"{folder / LEDGER_FILE} is from a later release: upgrade redislab")
-    return ledger
+    return {"format": FORMAT_VERSION} | parts
 
 
 def _write_ledger(folder: Path, ledger: dict[str, Any]) -> None:

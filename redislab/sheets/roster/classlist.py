@@ -23,7 +23,7 @@ from redislab.sheets.roster.table import (
 )
 from redislab.sheets.roster.workbook import UNCALCULATED, worksheets
 from redislab.sheets.seeds import normalize_id, without_float_suffix
-from redislab.textfiles import EncodingError, Text, decode
+from redislab.textfiles import EncodingError, Text, decode_table
 
 __all__ = [
     "ClassListError",
@@ -34,7 +34,7 @@ __all__ = [
     "students_in",
 ]
 
-_ZIP_SIGNATURE = b"PK\x03\x04"
+ZIP_SIGNATURE = b"PK\x03\x04"
 _EMPTY_CELL_MARKERS = frozenset({"", "-", "--", "\u2013", "\u2014", "?", "n/a"})
 _CODE_FENCE = re.compile(r"(`{3,}|~{3,}) ?\w*")  # around a list that was copied from Markdown
 _SPREADSHEET_ERROR = re.compile(r"#(N/A|NAME\?|[A-Z/0]+!)")
@@ -114,7 +114,7 @@ def read_roster(
         path: The file to read.
         id_column: The heading of the ID column, or its number from 1.
         name_column: The same for the names; separate several columns with commas.
-        encoding: The encoding of a file that isn't UTF-8; None guesses it.
+        encoding: The encoding of a file that isn't UTF-8, as for `decode_table`.
 
     Raises:
         ClassListError: The file is not a class list, or two rows have the same student.
@@ -130,7 +130,7 @@ def read_roster(
             f"{path} is larger than {FILE_BYTES_MAX // 10**6} MB, the limit for a class list"
         )
     try:
-        if data.startswith(_ZIP_SIGNATURE):
+        if data.startswith(ZIP_SIGNATURE):
             return _from_workbook(data, id_column, name_column)
         return _from_text(_text_of(data, encoding), id_column, name_column)
     except (ClassListError, EncodingError) as problem:
@@ -166,7 +166,7 @@ def _text_of(data: bytes, encoding: str | None) -> Text:
         )
     if data.startswith((b"%PDF", b"{\\rtf")):
         raise ClassListError(_NOT_A_TABLE)
-    text = decode(data, encoding, is_table=True)
+    text = decode_table(data, encoding)
     if re.match(r"\s*<(\?xml|!doctype|html|table|meta|head)", text.content[:1000], re.IGNORECASE):
         raise ClassListError(
             "it is a web page or XML: open it in your spreadsheet program and save it as CSV"

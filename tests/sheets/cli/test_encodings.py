@@ -1,9 +1,11 @@
-"""Files in a code page are read, each guess is shown, and `--encoding` takes its place."""
+"""A table that can be read in two ways is asked about, once. Other guesses are shown."""
 
 import argparse
 import json
+import re
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -11,10 +13,11 @@ from redislab.caching.eviction import command as cache_size
 from redislab.cli import main
 from redislab.sheets.cli import command as sheets
 from redislab.sheets.cli import command_grade
+from redislab.sheets.cli.encodings import remember_encoding, table_encoding
+from redislab.sheets.handout.outputs import recorded_encoding
 from redislab.sheets.roster.classlist import ClassListError, read_roster
-from redislab.sheets.submissions.overrides import Overrides
 from redislab.sheets.submissions.submission import read
-from redislab.textfiles import decode
+from redislab.textfiles import EncodingError, decode, decode_table
 from tests.sheets.sample_submissions import notebook_json
 from tests.sheets.students import COURSE_KEY
 
@@ -22,31 +25,115 @@ NAMES = {
     "gbk": ["王芳", "李娜", "张伟"],
     "big5": ["陳怡君", "林志豪", "黃雅婷"],
     "cp1250": ["Łukasz Wójcik", "Michał Dąbrowski", "Jiří Dvořák"],
-    "utf-16-le": ["Ann", "王芳", "Jörg"],
-    "utf-16-be": ["Ann", "王芳", "Jörg"],
+    "cp1251": ["Иван Петров", "Анна Смирнова", "Юлия Попова"],
     "mac-roman": ["Jörg Müller", "José García", "François Lefèvre"],
     "cp932": ["髙橋 一郎", "佐藤 花子", "鈴木 太郎"],
 }
 OVERRIDES = "student,sheet,question,points,file,reason\n"
+WESTERN = ["Inés Muñoz", "Raúl Ibáñez", "Ana Peña"]  # which chardet takes for cp1250
+
+
+def table(names, encoding):
+    rows = "".join(f"{1001 + at},{name}\n" for at, name in enumerate(names))
+    return f"Student ID,Name\n{rows}".encode(encoding)
+
+
+def choices(question):
+    return dict(re.findall(r"^  --encoding (\S+) +(.+)$", str(question), re.MULTILINE))
 
 
 @pytest.mark.parametrize("count", [1, 3])
 @pytest.mark.parametrize("encoding", NAMES)
-def test_names_below_english_headings_are_read(tmp_path, encoding, count):
-    names, path = NAMES[encoding][:count], tmp_path / "table.csv"
-    rows = "".join(f"{1001 + at},{name}\n" for at, name in enumerate(names))
-    path.write_text(f"Student ID,Name\n{rows}", encoding)
-    assert [each.name for each in read_roster(path).students] == names
-    path.write_text(OVERRIDES + rows.replace(",", ",3,,20,,"), encoding)
-    assert [each.reason for each in Overrides(path).rows] == names
+def test_the_question_shows_a_name_beside_the_option_that_reads_it(encoding, count):
+    names = NAMES[encoding][:count]
+    data = table(names, encoding)
+    with pytest.raises(EncodingError) as question:
+        decode_table(data, None)
+    offered, words = choices(question.value), " ".join(names).split()
+    assert len(set(offered.values())) == len(offered) > 1
+    (option,) = (x for x, shown in offered.items() if set(shown.split()) <= set(words))
+    assert decode_table(data, option).content == data.decode(encoding)
 
 
-def test_an_ambiguous_list_shows_the_names_that_it_may_have_misread(tmp_path):
-    names, path = ["José García", "Inés Muñoz", "François Lefèvre"], tmp_path / "class.csv"
-    path.write_text("ID,Name\n" + "".join(f"{at},{x}\n" for at, x in enumerate(names)), "cp1252")
-    guessed = read_roster(path)
-    assert " ".join(each.name for each in guessed.students) in guessed.describe()
-    assert [each.name for each in read_roster(path, encoding="cp1252").students] == names
+@pytest.mark.parametrize(
+    "encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32", "utf-16-le", "utf-16-be", "cp1252"]
+)
+def test_unicode_and_a_plainly_western_table_need_no_question(encoding):
+    data = table(["Ann", "Jörg Müller", "José García"], encoding)
+    assert decode_table(data, None).content == data.decode(encoding)
+
+
+@pytest.fixture
+def make(tmp_path, monkeypatch, capsys):
+    """Run `make` in a new course, and return its error, or else the names on the sheets."""
+    monkeypatch.chdir(tmp_path)
+
+    def run(names, encoding, *options):
+        Path("class.csv").write_bytes(table(names, encoding))
+        if main(["sheets", "make", "5", *CLASS, "--out", "made", *options]):
+            return capsys.readouterr().err
+        made = "".join(str(json.loads(x.read_bytes())) for x in Path("made").glob("*.ipynb"))
+        return [name for name in names if name in made]
+
+    return run
+
+
+def test_the_first_make_asks_and_the_course_remembers(make):
+    offered = choices(make(WESTERN, "cp1252"))
+    assert "ñ" in offered["cp1252"]
+    assert "ń" in offered["cp1250"]
+    assert not Path("course.key").exists()
+    assert make(WESTERN, "cp1252", "--encoding", "cp1252") == WESTERN
+    joined = [*WESTERN, "Zoë Lefèvre"]
+    assert make(joined, "cp1252") == joined
+
+
+def test_a_later_option_replaces_a_wrong_answer(make):
+    assert make(WESTERN, "cp1252", "--encoding", "cp1250") == []
+    assert make(WESTERN, "cp1252", "--encoding", "cp1252") == WESTERN
+    assert make(WESTERN, "cp1252") == WESTERN
+
+
+def test_an_answer_that_was_needless_or_led_to_an_error_is_not_remembered(make):
+    assert make(["王芳"], "utf-8", "--encoding", "gbk") == ["王芳"]
+    assert make(["Jörg Müller"], "cp1252", "--encoding", "cp1252") == ["Jörg Müller"]
+    assert "not valid gbk" in make(["José"], "cp1252", "--encoding", "gbk")
+    assert "no column" in make(["王芳"], "gbk", "--encoding", "gbk", "--id-column", "nothing")
+    assert recorded_encoding(None) is None
+
+
+@pytest.mark.parametrize(
+    ("first", "names", "later"),
+    [
+        ("cp1250", WESTERN, "cp1252"),
+        ("cp1250", ["Très bien"], "cp1252"),
+        ("cp1251", ["José"], "cp1252"),
+        ("gbk", NAMES["big5"], "big5"),
+        ("mac-roman", ["Jörg Müller"], "cp1252"),
+    ],
+)
+def test_a_table_in_another_encoding_than_the_remembered_one_is_asked_about(
+    make, first, names, later
+):
+    make(NAMES[first][:1], first, "--encoding", first)
+    assert len(choices(make(names, later))) > 1
+
+
+def test_a_remembered_answer_serves_other_tables_that_the_guess_agrees_on(make):
+    make(["王芳"], "gbk", "--encoding", "gbk")
+    encoding = table_encoding(argparse.Namespace(encoding=None, key=None))
+    for text, saved_as in [("口试成绩很好", "gbk"), ("José", "cp1252"), ("Très bien", "utf-8")]:
+        assert text in decode_table(table([text], saved_as), encoding).content
+
+
+def test_an_answer_for_the_overrides_is_remembered(make):
+    make(["Ann"], "utf-8")
+    data = f"{OVERRIDES}1001,5,,2,,Świetna odpowiedź\n".encode("cp1250")
+    Path("overrides.csv").write_bytes(data)
+    options = argparse.Namespace(encoding="cp1250", key=None, students=None, overrides=None)
+    remember_encoding(options)
+    options.encoding = None
+    assert "Świetna odpowiedź" in decode_table(data, table_encoding(options)).content
 
 
 def notebook(comment):

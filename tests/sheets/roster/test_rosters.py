@@ -112,7 +112,9 @@ def ids_and_names(students):
     ],
 )
 def test_exports_give_students_and_aliases(tmp_path, text, encoding, platform, expected):
-    roster = read_roster_text(tmp_path, text, encoding)
+    path = tmp_path / "class.csv"
+    path.write_bytes(text.encode(encoding))
+    roster = read_roster(path, encoding=encoding if encoding in {"gbk", "euc_kr"} else None)
     assert [(each.id, each.name, each.aliases) for each in roster.students] == expected
     assert roster.platform == platform
 
