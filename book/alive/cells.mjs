@@ -175,7 +175,7 @@ function execute(cell, request, resumed) {
         done(message.view ? "failed" : "ended");
       }
     };
-    send({ do: "run", cell: cell.number, parameters: cell.parameters, ...request });
+    send({ do: "run", cell: cell.number, parameters: cell.parameters, openNames: cell.openNames, ...request });
   });
 }
 

@@ -21,6 +21,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Awaitable, Callable
+from contextlib import AbstractContextManager, nullcontext
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
@@ -30,6 +31,7 @@ from redislab.i18n.catalog import Catalog
 
 if TYPE_CHECKING:
     from book.alive.cells import Cells
+    from redislab.sheets.runner.givens import Givens
     from redislab.views.core.channel import Channel
     from redislab.views.core.display import View
 
@@ -275,9 +277,13 @@ def restart_cells(_message: Message) -> None:
 
 @request("run")
 async def run_cell(message: Message) -> None:
-    """Run a cell: {"cell": number, "source"}, and the options of `Cells.run`."""
+    """Run a cell: {"cell": number, "source"}, and the options of `Cells.run`.
+
+    A cell that gives a sheet's values, or tests them, also has "openNames".
+    """
     options = {name: message.get(name, False) for name in ("parameters", "quiet", "temporary")}
-    outcome = await notebook().run(message["cell"], _as_graded(message["source"]), **options)
+    with _given_values(message):
+        outcome = await notebook().run(message["cell"], _as_graded(message["source"]), **options)
     send(type="done", view="cells", cell=message["cell"], outcome=outcome)
 
 
@@ -309,6 +315,26 @@ def list_required_cells(message: Message) -> None:
 
 # Which run each of a sheet's variables comes from.
 _sheet_variables: dict[str, str | None] = {}
+_givens: Givens | None = None
+
+
+def _sheet_givens() -> Givens:
+    """Return the open sheet's given values. A worker that replaces a stopped one has none yet."""
+    global _givens  # noqa: PLW0603 - one per sheet
+    if _givens is None:
+        from redislab.sheets.runner.givens import Givens
+
+        _givens = Givens(notebook().names)
+    return _givens
+
+
+def _given_values(message: Message) -> AbstractContextManager[object]:
+    """Return the context in which the grader would run the cell of a "run" request."""
+    if "openNames" not in message:
+        return nullcontext()
+    from book.alive.sheet_plan import always_assigned
+
+    return _sheet_givens().restored(message["openNames"], always_assigned(message["source"]))
 
 
 def _reply(message: Message, **fields: Any) -> None:
@@ -332,8 +358,10 @@ def open_sheet(message: Message) -> None:
     """Forget the variables of the previous sheet, and reply when Python is ready: {"number"}."""
     import redislab.sheets  # noqa: F401 - import it early, while the student reads
 
+    global _givens  # noqa: PLW0603 - one per sheet
     notebook().restart()
     _sheet_variables.clear()
+    _givens = None
     _reply(message)
 
 
@@ -343,12 +371,15 @@ def prepare_sheet_cell(message: Message) -> None:
 
     Variables that this cell would not find in a run from the top are dropped.
     """
-    from book.alive.sheet_plan import cells_to_run, leftovers, steps_of
+    from book.alive.sheet_plan import GIVEN, cells_to_run, leftovers, steps_of
 
     steps = steps_of(message["cells"])
     first = cells_to_run(steps, message["target"], _sheet_variables)[0]
     for name in leftovers(steps[first], _sheet_variables):
-        notebook().names.pop(name, None)
+        if name.startswith(GIVEN):
+            _sheet_givens().forget(name.removeprefix(GIVEN))
+        else:
+            notebook().names.pop(name, None)
     _reply(message, next=first)
 
 
@@ -373,6 +404,15 @@ def list_cell_versions(message: Message) -> None:
     from book.alive.sheet_plan import steps_of
 
     _reply(message, versions=[step.version for step in steps_of(message["cells"])])
+
+
+@request("answered")
+def list_answered(message: Message) -> None:
+    """Reply with whether each text is "answered": {"texts", "fingerprints", "number"}."""
+    from redislab.sheets.own_sheet import is_answered
+
+    handed_out = message["fingerprints"].split()
+    _reply(message, answered=[is_answered(text, handed_out) for text in message["texts"]])
 
 
 @request("practice sheet")

@@ -69,6 +69,17 @@ export function ownRoleOf({ metadata: { redislab: about } }) {
   return { kind: about.role, question: typeof about.question === "string" ? about.question : "", isOwn: true };
 }
 
+/**
+ * For a cell that runs with the sheet's given values, return the names that keep a student's values all the same.
+ * @param {NotebookCell} cell
+ * @param {Role} role
+ * @returns {string[] | undefined}
+ */
+export function openNamesOf({ metadata }, { kind }) {
+  if (!["setup", "given", "test"].includes(kind)) return undefined;
+  return [metadata.redislab?.open_names].flat().filter((name) => typeof name === "string");
+}
+
 /** @param {Identity} identity */
 export const isPractice = ({ seed }) => seed.startsWith("practice-"); // as in practice.py
 

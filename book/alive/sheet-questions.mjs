@@ -7,15 +7,15 @@ import { isAnswer, isCheck } from "./sheet-file.mjs";
 /**
  * @typedef {object} Part A question's answer, check or test, after it has run.
  * @property {Role} role
- * @property {string} text
+ * @property {boolean} isAnswered As `is_answered` in redislab/sheets/own_sheet.py decides.
  * @property {boolean} hasFailed
  * @property {string} [state] What `Sheet.check` has said.
  */
 
 const { tr, joinSentences } = window.redislabI18n;
 
-// nbgrader puts these in the place of a solution.
-const STUB = /^[ \t]*# YOUR CODE HERE\s+raise NotImplementedError\(\)|YOUR ANSWER HERE/m;
+// nbgrader puts this in the place of a solution.
+const STUB = /^[ \t]*# YOUR CODE HERE\s+raise NotImplementedError\(\)/m;
 
 const ABOUT_CHECKS = [
   tr(
@@ -63,8 +63,8 @@ export function instructionsFor(roles) {
   ].join("\n\n");
 }
 
-/** Whether an answer to an instructor's question still has its placeholder, or nothing at all. @param {string} text */
-export const isUnanswered = (text) => !text.trim() || STUB.test(text);
+/** Whether code still has the placeholder, which may be why it fails. @param {string} code */
+export const hasStub = (code) => STUB.test(code);
 
 /**
  * Return a question's state, as `Note.state` in redislab/sheets/sheet.py names it, or "error".
@@ -75,7 +75,7 @@ export function stateOf(parts) {
   const checks = parts.filter(({ role }) => isCheck(role));
   const hasError = answers.some(({ hasFailed }) => hasFailed);
   if (!parts[0].role.isOwn) return (!hasError && checks[0]?.state) || "error";
-  if (!answers.length || answers.some(({ text }) => isUnanswered(text))) return "not answered";
+  if (!answers.some(({ isAnswered }) => isAnswered)) return "not answered";
   if (checks.some(({ hasFailed }) => hasFailed)) return "wrong";
   return hasError ? "error" : "noted";
 }

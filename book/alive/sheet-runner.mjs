@@ -18,6 +18,7 @@ import { addOutput, begin, change, question, run, stop } from "./cells.mjs";
  * @property {string} original
  * @property {import("./sheet-file.mjs").Role} role
  * @property {() => void} refresh
+ * @property {string[]} [openNames] As `openNamesOf` in sheet-file.mjs returns them.
  * @property {string} [version] The version that produced its output.
  * @property {import("./outputs.mjs").OutputArea} [output]
  */

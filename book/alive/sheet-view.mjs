@@ -2,9 +2,10 @@
 
 import { button, make, markdown, setText } from "./sheet-dom.mjs";
 import {
-  CELL_CHARACTERS_MAX, download, hasTag, identityOf, isAnswer, isCheck, isPractice, isSameQuestion, linesOf, ownRoleOf, rolesOf, scratchCell, textOf,
+  CELL_CHARACTERS_MAX, download, hasTag, identityOf, isAnswer, isCheck, isPractice, isSameQuestion, linesOf, openNamesOf, ownRoleOf, rolesOf,
+  scratchCell, textOf,
 } from "./sheet-file.mjs";
-import { instructionsFor, isUnanswered, stateOf } from "./sheet-questions.mjs";
+import { hasStub, instructionsFor, stateOf } from "./sheet-questions.mjs";
 import { setShownSolution, shownSolution } from "./sheet-store.mjs";
 
 /** @typedef {import("./sheet-file.mjs").NotebookCell} NotebookCell */
@@ -185,7 +186,7 @@ export class SheetView {
     element.dataset.question = role.question;
     const label = isAnswer(role) ? tr("Your answer to {question}", { question: role.question }) : tr("Python code");
     /** @type {Cell} */
-    const cell = { element, number: cellCount += 1, label, code, original: code, role, refresh() {} };
+    const cell = { element, number: cellCount += 1, label, code, original: code, role, openNames: openNamesOf(source, role), refresh() {} };
     const above = this.#work.notebook.cells.slice(0, this.#work.notebook.cells.indexOf(source));
     this.#runner.add(cell, above.filter((one) => this.#cells.has(one)).length);
     this.#cells.set(source, cell);
@@ -394,8 +395,9 @@ export class SheetView {
 
   /** Say what the run of an answer to an instructor's question has shown. @param {Cell} answer @param {Cell[]} tests */
   async #testResult(answer, tests) {
-    const advice = isUnanswered(answer.code) && tr("Replace “# YOUR CODE HERE” and the line below it with your code.");
+    const [isAnswered] = await this.#answered([answer.code]);
     const failed = [answer, ...tests].find(hasFailed);
+    const advice = (!isAnswered || (failed && hasStub(answer.code))) && tr("Replace “# YOUR CODE HERE” and the line below it with your code.");
     if (failed) {
       const { cells } = this.#runner;
       const cause = cells.slice(0, cells.indexOf(failed)).some((cell) => cell.role.kind === "given" && hasFailed(cell));
@@ -407,6 +409,12 @@ export class SheetView {
     const stale = await this.#runner.staleCells();
     if (tests.some((test) => stale.includes(test))) return tr("You changed the code while it ran. Check it again.");
     return advice || (tests.length ? tr("The visible tests pass, but hidden ones may still fail.") : tr("It ran without an error. This question has no visible tests."));
+  }
+
+  /** Ask Python which texts the grader takes for answers. @param {string[]} texts @returns {Promise<boolean[]>} */
+  async #answered(texts) {
+    const fingerprints = String(this.#work.notebook.metadata.redislab?.fingerprints ?? "");
+    return (await this.#runner.ask({ do: "answered", texts, fingerprints }, () => {})).answered;
   }
 
   /** Do as the grader does: run all cells from the top with no variables, and our checks last. */
@@ -427,20 +435,24 @@ export class SheetView {
           return tr("The sheet's first cells failed, so nothing was checked.");
         }
       }
-      this.#summary.append(make("ol", {}, ...this.#questions().map((parts) => this.#summaryOf(parts))));
+      const questions = await this.#questions();
+      if (allCode() !== codeAtStart) return tr("You changed the code while it ran. Check it again.");
+      this.#summary.append(make("ol", {}, ...questions.map((parts) => this.#summaryOf(parts))));
       this.#summary.focus();
       return tr("Checked all answers. “Noted” means that no check found a mistake, but the answer may still be wrong.");
     });
   }
 
   /** Return the answers, checks and tests of each question, in the page's order. */
-  #questions() {
-    const parts = this.#work.notebook.cells.flatMap((source) => {
+  async #questions() {
+    const sources = [...this.#work.notebook.cells];
+    const answered = await this.#answered(sources.map(textOf));
+    const parts = sources.flatMap((source, at) => {
       const cell = this.#cells.get(source) ?? this.#words.get(source);
       if (!cell || !(isAnswer(cell.role) || isCheck(cell.role))) return [];
       const { element, role } = cell;
       const state = element.querySelector(".cell_output > :last-child [data-sheet-state]")?.getAttribute("data-sheet-state") ?? "";
-      return [{ element, role, state, text: textOf(source), hasFailed: hasFailed(cell) }];
+      return [{ element, role, state, isAnswered: answered[at], hasFailed: hasFailed(cell) }];
     });
     return parts
       .map(({ role }) => parts.filter((other) => isSameQuestion(role, other.role)))

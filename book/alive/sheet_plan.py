@@ -6,6 +6,10 @@ but runs only what a cell depends on, so that a slow or broken answer holds up n
 A cell's version is a hash of its code and of the versions of the cells that it depends on. An
 output is current as long as its cell has the version that produced it, and so is a variable.
 
+An instructor's cell runs with the values that the cells of the sheet gave, whatever a student has
+bound to those names since (`redislab/sheets/runner/givens.py`). So each such value counts as one
+more variable, whose name begins with `GIVEN`.
+
 Dependencies follow names. State inside a module, such as the seed of `random`, is not followed.
 """
 
@@ -14,13 +18,16 @@ import hashlib
 import re
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import TypedDict
 
 from book.alive.syntax import to_python
 from redislab.labs.cells.names import NameUsage, name_usage
 
+GIVEN = "given "
+
+_KINDS_THAT_GIVE = frozenset({"setup", "given", "test"})
 _READ_ONLY_CALLS = frozenset({"abs", "bool", "float", "int", "len", "print", "repr", "round"})
 _REACH_ALL_NAMES = frozenset({"_redis", "eval", "exec", "globals", "locals", "vars"})
 _PROVIDED_BY_PAGE = frozenset({"_redis", "display"})
@@ -67,9 +74,12 @@ def steps_of(cells: Sequence[Cell]) -> list[Step]:
     captured: dict[str, set[str]] = {}  # the globals that calling a variable's value uses
     shared: dict[str, set[str]] = {}  # the variables that may hold a part of the same value
     for index, (cell, code) in enumerate(zip(cells, parsed, strict=True)):
-        names = code.names
+        gives = cell["kind"] in _KINDS_THAT_GIVE
+        names = _giving(code.names) if gives else code.names
         binds = names.bound | (unbound if code.imports_all else set())
-        reads, touched = _closure(names.read, captured), _closure(code.touched, captured)
+        reads, touched = (_used(x, captured, gives=gives) for x in (names.read, code.touched))
+        if gives:
+            binds = _with_given(binds)
         if reads & _REACH_ALL_NAMES:
             reads, touched = reads | changed_by.keys(), touched | changed_by.keys()
         mutates = _closure(touched & mutable, shared) if cell["kind"] != "check" else set()
@@ -88,9 +98,9 @@ def steps_of(cells: Sequence[Cell]) -> list[Step]:
 
         # A drill's board is the student's work, so using it is no reason to make a new one.
         is_kept = cell["kind"] == "setup" or "sheet.stage(" in cell["code"]
-        variables = set() if is_kept else names.bound - code.immutable
+        variables = set() if is_kept else names.bound - _with_given(code.immutable)
         inherited = set[str]().union(*(captured.get(name, ()) for name in reads))
-        group = variables | mutates | (code.aliased & mutable)
+        group = variables | mutates | (_with_given(code.aliased) & mutable)
         for name in names.replaced - reads:
             captured.pop(name, None)
             shared.pop(name, None)
@@ -119,6 +129,11 @@ def cells_to_run(steps: Sequence[Step], target: int, variables: Variables) -> li
 def leftovers(step: Step, variables: Variables) -> list[str]:
     """Return the variables that a cell would read although no cell above it sets them."""
     return [name for name, source in step.needs.items() if source is None and name in variables]
+
+
+def always_assigned(source: str) -> set[str]:
+    """Return the names that a cell always binds."""
+    return _parse(source).names.replaced
 
 
 def finish(
@@ -159,6 +174,23 @@ def _first_missing(steps: Sequence[Step], queue: list[int], variables: Variables
                 return source
         variables = _after(steps, index, variables)
     return None
+
+
+def _with_given(names: set[str]) -> set[str]:
+    return names | {GIVEN + name.removeprefix(GIVEN) for name in names}
+
+
+def _giving(names: NameUsage) -> NameUsage:
+    """Return the names of an instructor's cell, which binds the given values too."""
+    captured = names.captured | {GIVEN + name: each for name, each in names.captured.items()}
+    bound, replaced = _with_given(names.bound), _with_given(names.replaced)
+    return replace(names, bound=bound, replaced=replaced, captured=captured)
+
+
+def _used(names: set[str], captured: Mapping[str, set[str]], *, gives: bool) -> set[str]:
+    """Return the names with the globals of their functions, and their given values if `gives`."""
+    more = _closure(_with_given(names) if gives else names, captured)
+    return more if more == names else _used(more, captured, gives=gives)
 
 
 def _closure(names: set[str], links: Mapping[str, set[str]]) -> set[str]:

@@ -1,13 +1,14 @@
 """An instructor's notebook as data: its cells, its questions, and the values in its text."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
 from typing import Any
 
 from redislab.sheets.selection import Selection
+from redislab.sheets.translation import fingerprint
 
 CODE_STUB = "# YOUR CODE HERE\nraise NotImplementedError()"
 TEXT_STUB = "YOUR ANSWER HERE"
@@ -20,6 +21,17 @@ POINTS = "{{ __points }}"
 
 Values = Mapping[tuple[int, str], str]
 """One student's text for each placeholder, by the cell's number and the placeholder."""
+
+
+def is_answered(text: str, handed_out: Collection[str]) -> bool:
+    """Return whether a student has written in a cell. The grader and the website both ask this.
+
+    Args:
+        text: The cell's text.
+        handed_out: The fingerprints of the cells that the student's sheet was made with.
+    """
+    blank = {*handed_out, *map(fingerprint, ("", CODE_STUB, TEXT_STUB))}
+    return fingerprint(text) not in blank
 
 
 class Role(StrEnum):
@@ -45,6 +57,7 @@ class OwnCell:
         points: The points of a test, or of an answer in words.
         question: The name of its question, or "".
         attachments: The images that the visible text shows.
+        open_names: For given code and tests, the given names that an answer above may rebind.
     """
 
     number: int
@@ -56,6 +69,7 @@ class OwnCell:
     points: float = 0
     question: str = ""
     attachments: Mapping[str, Any] = field(default_factory=dict)
+    open_names: tuple[str, ...] = ()
 
     @property
     def is_students(self) -> bool:

@@ -88,6 +88,8 @@ def _handed_out(sheet: OwnSheet, cell: OwnCell, solutions: bool) -> Cell:
     }
     if not cell.is_students:
         metadata["editable"] = False
+    if cell.open_names:  # the website has no solution to find them in
+        metadata["redislab"]["open_names"] = list(cell.open_names)
     text = cell.text if solutions and cell.is_students else cell.visible
     if POINTS in text:
         points = next(each.points for each in sheet.own if each.name == cell.question)

@@ -10,7 +10,7 @@ from urllib.parse import unquote
 
 from redislab.sheets import markers
 from redislab.sheets.own.grouping import questions_of, title_of
-from redislab.sheets.own.variables import check_variables, usage_of
+from redislab.sheets.own.variables import check_variables, usage_of, with_open_names
 from redislab.sheets.own_sheet import (
     CODE_STUB,
     PLACEHOLDER,
@@ -72,7 +72,7 @@ def read_own_sheet(path: Path, encoding: str | None = None) -> OwnSheet:
     fields: dict[str, Any] = vars(selection) | {"title": title_of(intro) or selection.title}
     sheet = OwnSheet(**fields, path=path, intro=intro, cells=tuple(grouped), own=tuple(own))
     check_variables(sheet)
-    return sheet
+    return with_open_names(sheet)
 
 
 def _read_cell(path: Path, number: int, stored: Mapping[str, Any]) -> OwnCell:

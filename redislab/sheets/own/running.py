@@ -10,7 +10,7 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from redislab.sheets.own.variables import hidden_names, open_names
+from redislab.sheets.own.variables import hidden_names, open_names, usage_of
 from redislab.sheets.own.written import Written
 from redislab.sheets.own_sheet import OwnCell, OwnSheet, Role
 from redislab.sheets.runner.cellcode import parse
@@ -92,8 +92,9 @@ def run_cells(
         f'sheet = Sheet({sheet.name!r}, student=student, seed=seed, include="")'
     )
     texts = [setup, *(_code(step, f"_result_{at}") for at, step in enumerate(steps, 1))]
-    ours: dict[int, tuple[set[str], set[str]]] = {0: (set(), set())} | {
-        at: (open_names(sheet, place), hidden_names(step) if isinstance(step, OwnCell) else set())
+    ours: dict[int, tuple[set[str], ...]] = {0: (set(), set(), set())}
+    ours |= {
+        at: (open_names(sheet, place), *_assigned_and_hidden(step))
         for at, (place, _, step) in enumerate(placed, 1)
         if not isinstance(step, Written)
     }
@@ -124,6 +125,12 @@ def solutions(sheet: OwnSheet, *, blank: bool = False) -> list[Written]:
 def lines_of(code: str) -> list[str]:
     """Return a cell's lines as they run: without comments, and one for each simple statement."""
     return [line for each in parse(code).statements for line in ast.unparse(each.node).split("\n")]
+
+
+def _assigned_and_hidden(step: OwnCell | Probe) -> tuple[set[str], set[str]]:
+    if isinstance(step, Probe):
+        return set(), set()
+    return usage_of(step.text).replaced, hidden_names(step)
 
 
 def _code(step: OwnCell | Written | Probe, result: str) -> str:

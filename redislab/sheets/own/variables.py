@@ -3,6 +3,8 @@
 import ast
 import builtins
 import re
+from collections.abc import Sequence
+from dataclasses import replace
 from functools import lru_cache
 
 from redislab.labs.cells.names import NameUsage, name_usage
@@ -31,6 +33,26 @@ def open_names(sheet: OwnSheet, place: int) -> set[str]:
         else:
             names -= usage.replaced - hidden_names(cell)
     return names | by_functions
+
+
+def with_open_names(sheet: OwnSheet) -> OwnSheet:
+    """Note in each cell the `open_names` that would otherwise be restored.
+
+    Students get these, so a solution's other names are left out.
+    """
+    given = {*vars(builtins), "Sheet", "student", "seed"}
+    cells = list(sheet.cells)
+    for at, cell in enumerate(sheet.cells):
+        if cell.kind == "code" and not cell.is_students:
+            cells[at] = replace(cell, open_names=tuple(sorted(open_names(sheet, at) & given)))
+            given |= usage_of(cell.visible).bound
+    return replace(sheet, cells=tuple(cells))
+
+
+def tested_names(cells: Sequence[OwnCell]) -> set[str]:
+    """Return the names that a question's solutions set and its tests read."""
+    names = {name for x in cells if x.role is Role.ANSWER for name in usage_of(x.text).bound}
+    return names & {name for x in cells if x.role is Role.TEST for name in usage_of(x.text).read}
 
 
 def hidden_names(cell: OwnCell) -> set[str]:

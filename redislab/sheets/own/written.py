@@ -6,10 +6,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 
-from redislab.sheets.own.variables import usage_of
-from redislab.sheets.own_sheet import PLACEHOLDER, OwnCell, OwnSheet, Role
+from redislab.sheets.own.variables import tested_names
+from redislab.sheets.own_sheet import PLACEHOLDER, OwnCell, OwnSheet, Role, is_answered
 from redislab.sheets.submissions.submission import Submission, SubmittedCell
-from redislab.sheets.translation import fingerprint
 
 
 @dataclass(frozen=True)
@@ -21,7 +20,7 @@ class Written:
         text: Its text.
         is_code: Whether it runs.
         is_answer: Whether it is an answer cell of the sheet.
-        is_unchanged: Whether it is as it was handed out.
+        is_unchanged: Whether it is empty, or as it was handed out.
     """
 
     place: int
@@ -42,10 +41,9 @@ def written_cells(sheet: OwnSheet, work: Submission) -> list[Written]:
             if cell.text.strip() and cell.role not in {Role.GIVEN, Role.TEST}:
                 found.append(Written(place, cell.text, cell.is_code))
             continue
-        if work.fingerprints:
-            is_unchanged = fingerprint(cell.text) in work.fingerprints
-        else:
-            is_unchanged = _is_as_handed_out(original, cell.text)
+        is_unchanged = not is_answered(cell.text, work.fingerprints) or (
+            not work.fingerprints and _is_as_handed_out(original, cell.text)
+        )
         if original.is_students:
             # One wrong key in Jupyter changes a cell's type.
             found.append(Written(place, cell.text, original.kind == "code", True, is_unchanged))
@@ -58,8 +56,7 @@ def misplaced(sheet: OwnSheet, question: str, written: Sequence[Written]) -> lis
     """Return the added cells that set what a question's tests read, but not just above them."""
     cells = sheet.cells_of(question)
     tests = [each for each in cells if each.role is Role.TEST]
-    names = {name for x in cells if x.role is Role.ANSWER for name in usage_of(x.text).bound}
-    names &= {name for each in tests for name in usage_of(each.text).read}
+    names = tested_names(cells)
     if not names:
         return []
     name = f"(?:{'|'.join(sorted(names))})"

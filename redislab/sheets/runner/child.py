@@ -161,9 +161,9 @@ class _Notebook:
             if cell not in self._given_cells:
                 self._run_cell(cell)
                 continue
-            open_names, hidden = self._given_cells[cell]
+            open_names, assigned, hidden = self._given_cells[cell]
             used = {name for each in open_names for name in self._globals_used(names.get(each))}
-            with givens.restored(open_names, hidden) as changed:
+            with givens.restored(open_names, assigned, hidden) as changed:
                 self._wire.send(clashes=sorted(changed & used), cell=cell)
                 self._run_cell(cell)
 

@@ -1,4 +1,7 @@
-"""Keep a student's code from changing the names that an instructor's cells rely on."""
+"""Keep a student's code from changing the names that an instructor's cells rely on.
+
+The grader runs those cells through `Givens`, and so does the website's page for sheets.
+"""
 
 import builtins
 from collections.abc import Collection, Iterator
@@ -21,11 +24,14 @@ class Givens:
         self._values: dict[str, Any] = dict.fromkeys(_BUILTINS, _MISSING)
 
     @contextmanager
-    def restored(self, open_names: Collection[str], hidden: Collection[str]) -> Iterator[set[str]]:
+    def restored(
+        self, open_names: Collection[str], assigned: Collection[str], hidden: Collection[str] = ()
+    ) -> Iterator[set[str]]:
         """Run an instructor's cell with their values and Python's builtins, not the student's.
 
         Args:
             open_names: The names that keep the student's values.
+            assigned: The names that the cell always sets, perhaps to the value that they have.
             hidden: The names that the cell sets only for itself.
 
         Yields:
@@ -42,8 +48,18 @@ class Givens:
         yield {name for name, value in theirs.items() if not _is_same(value, self._values[name])}
         self._assign({name: before.get(name, _MISSING) for name in hidden})
         bound = {name: x for name, x in names.items() if before.get(name, _MISSING) is not x}
+        bound |= {name: names[name] for name in assigned if name in names and name not in hidden}
         self._values |= bound
+        for name in before.keys() - names.keys():
+            self.forget(name)
         self._assign({name: value for name, value in theirs.items() if name not in bound})
+
+    def forget(self, name: str) -> None:
+        """Treat a name as if no cell of the instructor's had set it."""
+        if name in _BUILTINS:
+            self._values[name] = _MISSING
+        else:
+            self._values.pop(name, None)
 
     def _assign(self, values: dict[str, Any]) -> None:
         for name, value in values.items():

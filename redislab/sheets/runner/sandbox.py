@@ -358,7 +358,7 @@ def running(
     starters: Mapping[str, str],
     limits: Limits,
     *,
-    givens: Mapping[int, tuple[Collection[str], Collection[str]]] | None = None,
+    givens: Mapping[int, tuple[Collection[str], ...]] | None = None,
     chance: int = 0,
 ) -> Iterator[Sandbox]:
     """Run a notebook, and keep its process alive until the end of the block.
@@ -367,8 +367,8 @@ def running(
         work: The submitted notebook.
         starters: The starter code of each question's answer cell.
         limits: The resource limits.
-        givens: For the index of each of an instructor's own cells, the names that answers may have
-            changed, and those that end with the cell (`givens.py`).
+        givens: For the index of each of an instructor's own cells, the arguments of
+            `Givens.restored`.
         chance: The seed of Python's own randomness, so that grading twice gives the same grade.
 
     Raises:

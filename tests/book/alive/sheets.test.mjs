@@ -35,7 +35,7 @@ const values = {};
 /** @type {Set<string>} The code that has run since the sheet was opened. */
 const finished = new Set();
 /** In place of sheet_plan.py: a cell needs those above it that say "needed", and an answer may ask for the setup. @param {any} request */
-function answer({ do: action, view, number, source, cells = [], target, hasFailed }) {
+function answer({ do: action, view, number, source, cells = [], target, hasFailed, texts: written = [] }) {
   const needs = (/** @type {number} */ at) => cells.slice(0, at).filter((/** @type {any} */ { code, kind }) =>
     code.includes("needed") || (kind === "setup" && cells[at].code.includes("setup")));
   const versions = cells.map((/** @type {any} */ one, /** @type {number} */ at) => [...needs(at), one].map(({ code }) => code).join());
@@ -43,7 +43,8 @@ function answer({ do: action, view, number, source, cells = [], target, hasFaile
   if (action === "finish cell" && (!hasFailed || cells[target].isOwn)) finished.add(cells[target].code);
   const missing = action === "prepare cell" && needs(target).find((/** @type {any} */ { code }) => !finished.has(code));
   const plan = { next: missing ? cells.indexOf(missing) : target, versions, version: versions[target] };
-  if (number) python.send({ view, number, ...plan, text: "It is 7.", notebook: notebook({ seed: "practice-1" }) });
+  const answered = written.map((/** @type {string} */ text) => !["", "Why?\n\nYOUR ANSWER HERE"].includes(text));
+  if (number) python.send({ view, number, ...plan, answered, text: "It is 7.", notebook: notebook({ seed: "practice-1" }) });
   if (action !== "run" || source.includes("loops")) return;
   const [name, value] = source.split(" = ");
   values[name] = value;
@@ -279,7 +280,7 @@ test("an answer to an instructor's question runs with its visible tests, and say
     ["q = 1", ["t = port"], "q t", /^Visible test 1 failed\.$/, 0, "wrong"],
     ["q = 1", [], "q", /no visible tests/, 0, "noted"],
     ["q = fails", ["t = 1"], "q", /^$/, 0, "error"],
-    [`q = 1\n${STUB}`, ["t = fails"], "q t", /^Visible test 1 failed\. Replace “# YOUR CODE HERE”/, 0, "not answered"],
+    [`q = 1\n${STUB}`, ["t = fails"], "q t", /^Visible test 1 failed\. Replace “# YOUR CODE HERE”/, 0, "wrong"],
     ["q = 1\n# YOUR CODE HERE\nq += 1", ["t = 1"], "q t", /^The visible tests pass/, 1, "noted"],
   ])) {
     await open({ more: [own("answer", "q-1", code), ...tests.map((each) => own("test", "q-1", each))] });
@@ -300,6 +301,14 @@ test("an answer to an instructor's question runs with its visible tests, and say
   assert.equal(passed(), 0);
 });
 
+test("only the sheet's own cells run with the given values", async () => {
+  const check = cell("t = 1", { redislab: { question: "q", role: "test", open_names: ["keys", 7] } });
+  await open({ more: [own("given", "q", "g = 1"), own("answer", "q", "q = 1"), check] });
+  await finish("Check all");
+  const sent = python.requests.filter((each) => each.do === "run").map(({ openNames }) => openNames?.join() ?? "-");
+  assert.deepEqual(sent, ["", "", "-", "-", "", "-", "keys", "-", "-"]);
+});
+
 test("a failure in an instructor's cell holds up no later question, unless it ends Python", async () => {
   for (const [role, code, check, runs, result] of /** @type {[string, string, string, string, RegExp][]} */ ([
     ["test", "p = needed fails", "t = 1", "p q t", /^The visible tests pass/],
@@ -318,7 +327,7 @@ test("Check all runs tests in place, and an answer in words is listed, saved and
     own("answer", "p", "p = 1"), own("test", "p", "t = 1"), own("words", "why", text, "markdown"), own("answer", "q", "q = 1"), own("answer", "q", "r = 1"),
   ];
   await open({ more: more("Why?\n\nYOUR ANSWER HERE") });
-  for (const [text, state] of [["", "not answered"], ["Why?\n\nYOUR ANSWER HERE", "not answered"], ["It *moves*.", "noted"]]) {
+  for (const [text, state] of [["", "not answered"], ["Why?\n\nYOUR ANSWER HERE", "not answered"], ["YOUR ANSWER HERE\nSo.", "noted"], ["It *moves*.", "noted"]]) {
     await fire(Object.assign(find("textarea"), { value: text }), "input");
     assert.deepEqual(texts(".sheet-summary li"), []);
     await finish("Check all");

@@ -7,6 +7,10 @@ import random
 import pytest
 
 from book.alive import host
+from redislab.sheets.handout.notebooks import text_of
+from redislab.sheets.own.reading import read_own_sheet
+from tests.sheets.own import own_notebooks as own
+from tests.sheets.own.hand_ins import handed_out, marks_of
 
 CHECK = "print('verdict', a)"
 
@@ -16,9 +20,14 @@ class Sheet:
 
     def __init__(self, messages, *codes, kind="scratch"):
         self._messages = messages
-        kinds = ["setup", *[kind] * len(codes), "check"]
+        kinds = ["setup", *([kind] * len(codes) if isinstance(kind, str) else kind), "check"]
         self.cells = [
-            {"code": code, "kind": kind, "isOwn": kind == "test", "hasFailed": False}
+            {
+                "code": code,
+                "kind": kind,
+                "isOwn": kind in {"given", "answer", "test"},
+                "hasFailed": False,
+            }
             for code, kind in zip(["sheet = object()", *codes, CHECK], kinds, strict=True)
         ]
         self.check = len(self.cells) - 1
@@ -38,7 +47,10 @@ class Sheet:
 
     def run_alone(self, index):
         self.ran.append(index)
-        done = self._ask("run", cell=index, source=self.cells[index]["code"])
+        cell = self.cells[index]
+        gives = cell["kind"] in {"setup", "given", "test"}
+        options = {"openNames": cell.get("openNames", [])} if gives else {}
+        done = self._ask("run", cell=index, source=cell["code"], **options)
         output = "".join(each["text"] for each in self._messages if each.get("kind") == "text")
         failed = done["outcome"] != "ok"
         version = self._ask("finish cell", target=index, hasFailed=failed)["version"]
@@ -50,6 +62,10 @@ class Sheet:
         """Return the outputs that are not stale."""
         versions = self._ask("cell versions")["versions"]
         return {at: text for at, (version, text) in self.shown.items() if version == versions[at]}
+
+    def answered(self, texts, notebook):
+        fingerprints = notebook["metadata"]["redislab"]["fingerprints"]
+        return self._ask("answered", texts=texts, fingerprints=fingerprints)["answered"]
 
     def _ask(self, action, **fields):
         self._messages.clear()
@@ -66,6 +82,7 @@ def open_sheet(monkeypatch):
     monkeypatch.setattr(host, "post", lambda text: messages.append(json.loads(text)))
     monkeypatch.setattr(host, "_notebook", None)
     monkeypatch.setattr(host, "_sheet_variables", {})
+    monkeypatch.setattr(host, "_givens", None)
     return lambda *codes, **options: Sheet(messages, *codes, **options)
 
 
@@ -84,6 +101,7 @@ def open_sheet(monkeypatch):
         (["from math import *", "a = floor(1.5)"], 1, "floor = round", "2"),
         (["x = 1", "a = eval('x')"], 1, "x = 2", "2"),
         (["a = 1", "pass"], 2, "del a", None),
+        (["a = [1]", "y = a", "pass"], 3, "y += [2]", "[1, 2]"),
         (["x = [1]", "y = x", "pass", "a = x + y"], 3, "x = [1]", "[1, 1]"),
     ],
 )
@@ -126,7 +144,10 @@ def test_a_failing_answer_leaves_the_value_of_the_question_above(open_sheet):
     assert sheet.run(3) == "1\n"
 
 
-@pytest.mark.parametrize(("kind", "seeds"), [("scratch", 60), ("test", 15)])
+@pytest.mark.parametrize(
+    ("kind", "seeds"),
+    [("scratch", 60), ("test", 15), (["given", "answer", "test", "answer", "test"], 40)],
+)
 def test_no_order_of_edits_and_runs_shows_what_a_run_from_the_top_does_not(open_sheet, kind, seeds):
     lines = [
         "x = [1]", "x = [2]", "x.append(3)", "a = x", "a = [len(x)]", "a += [4]", "y = x",
@@ -145,8 +166,60 @@ def test_no_order_of_edits_and_runs_shows_what_a_run_from_the_top_does_not(open_
             sheet.run(choices.randrange(1, sheet.check))
             sheet.run(sheet.check)
         current = sheet.current()
-        fresh = open_sheet(*(cell["code"] for cell in sheet.cells[1:-1]))
+        fresh = open_sheet(*(cell["code"] for cell in sheet.cells[1:-1]), kind=kind)
         expected = [fresh.run_alone(index) for index in range(len(fresh.cells))]
         assert current == {index: expected[index] for index in current}, (seed, sheet.cells)
         compared += sum(map(bool, current.values()))
     assert compared > seeds / 2
+
+
+# Given code, the solution, the visible test, a student's answer, and whether that passes.
+REBINDINGS = [
+    ("n = 500", "a = 2 * n", "a == 2 * n", "a = 2 * n; n = 0", True),
+    ("n = 500", "a = 2 * n", "a == 2 * n", "a = n = 0", False),
+    ("n = 0", "a = n + 1", "a == n + 1", "n = 4; a = 5", False),
+    ("m = [2, 1]", "m = sorted(m)", "m == [1, 2]", "m = [1, 2]", True),
+    ("k = 3", "a = k", "abs(a - k) < 1", "a = 9; abs = lambda _: 0", False),
+    ("j = 3\ndef f():\n    return j", "a = j", "a == f()", "a = 3; f = j = 0", True),
+    ("i = [1]", "i.append(2); a = 1", "a and i == [1, 2]", "i.append(2); a = i = 1", True),
+    ("k = 3", "max = k", "max == 3", "max = 3", True),
+]
+
+
+@pytest.mark.end_to_end
+def test_page_and_grader_agree_on_given_names_that_an_answer_rebinds(open_sheet, tmp_path):
+    cells = own.top()
+    for at, (given, solution, test, _, _) in enumerate(REBINDINGS):
+        cells += [own.text("Set `a`."), own.cell(given), own.answer(f"q{at}", solution)]
+        cells += [own.check(f"t{at}", f"assert {test}")]
+    source = read_own_sheet(own.write(cells, tmp_path / "quiz.ipynb"))
+    notebook = own.edit(handed_out(source), **{f"q{at}": x[3] for at, x in enumerate(REBINDINGS)})
+    expected = [each[4] for each in REBINDINGS]
+    assert [mark.points == 1 for mark, _ in marks_of(source, notebook)] == expected
+
+    code = [x for x in notebook["cells"] if x["cell_type"] == "code"][2:]
+    about = [each["metadata"]["redislab"] for each in code]
+    sheet = open_sheet(*map(text_of, code), kind=[each["role"] for each in about])
+    for cell, each in zip(sheet.cells[1:], about, strict=False):
+        cell["openNames"] = each.get("open_names", [])
+    assert {name for each in about for name in each.get("open_names", [])} == {"m", "max"}
+    tests = range(3, sheet.check, 3)
+    assert [sheet.run(at) is not None for at in reversed(tests)] == expected[::-1]
+    assert [sheet.run(at) is not None for at in tests] == expected
+
+
+def test_page_and_grader_agree_on_what_is_answered(open_sheet, tmp_path):
+    texts = {
+        "Why?\nYOUR ANSWER HERE": False,
+        "Why?\n\nYOUR ANSWER HERE\n": False,
+        "YOUR ANSWER HERE": False,
+        " \n": False,
+        "Why?\nYOUR ANSWER HERE\nBecause.": True,
+        "Because.": True,
+    }
+    answers = {f"q{at}": text for at, text in enumerate(texts)}
+    cells = [own.words(name, f"Why?\n{own.solution('So.')}") for name in answers]
+    source = read_own_sheet(own.write([*own.top(), *cells], tmp_path / "quiz.ipynb"))
+    notebook = own.edit(handed_out(source), **answers)
+    graded = [bool(mark.in_words) for mark, _ in marks_of(source, notebook)]
+    assert graded == open_sheet().answered(list(texts), notebook) == list(texts.values())
