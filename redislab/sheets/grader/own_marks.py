@@ -5,11 +5,13 @@ a hidden test (`own/running.py`), so it goes only into `Mark.failed_tests`, for 
 """
 
 import builtins
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 
 from redislab.i18n import join_list, join_sentences, tr, trc
-from redislab.sheets.own.running import Result, lines_of, run_cells
+from redislab.sheets.own.running import Probe, Result, lines_of, run_cells, solutions
+from redislab.sheets.own.variables import tested_names, usage_of
 from redislab.sheets.own.written import Written, misplaced, written_cells
 from redislab.sheets.own_sheet import OwnCell, OwnQuestion, OwnSheet, Role
 from redislab.sheets.parsing.forms import TEXT_MAX
@@ -17,6 +19,9 @@ from redislab.sheets.runner.sandbox import CellFailure, Limits
 from redislab.sheets.submissions.records import BY_HAND, FailedTest, Mark, Task
 
 _QUOTE_MAX = 300
+# Python reads 5,616,971 as a tuple. An instructor may use a builtin's name, so these need none.
+_IS_TEXT = "{}.__class__.__name__ in ('str', 'tuple')"
+_IS_NUMBER = "'__float__' in {}.__dir__()"
 
 
 def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[tuple[Mark, str]]:
@@ -26,14 +31,41 @@ def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[tuple[Mark
         GraderError: The notebook could not be run.
     """
     written = written_cells(sheet, task.work)
-    results: list[Result] = []
-    if sheet.has_tests:
-        results = run_cells(sheet, written, student=task.student.id, seed=task.seed, limits=limits)
+    run = partial(run_cells, sheet, student=task.student.id, seed=task.seed, limits=limits)
+    is_text = {each.name: _probes(sheet, each, _IS_TEXT) for each in sheet.own}
+    probes = [probe for each in is_text.values() for probe in each]
+    results = run(written, probes=probes) if sheet.has_tests else []
     for question in sheet.own:
         cells = sheet.cells_of(question.name)
         own = [x for x in written if x.place >= 0 and sheet.cells[x.place] in cells]
         own_results = [each for each in results if each.source in (*own, *cells)]
-        yield _mark(question, own, own_results, misplaced(sheet, question.name, written))
+        mark, doubt = _mark(question, own, own_results, misplaced(sheet, question.name, written))
+        texts = _true_for(is_text[question.name], results)
+        if texts and mark.answer and mark.points < mark.possible and not doubt:
+            # Only the instructor knows the question's unit, so "144.67 MB" can't be converted.
+            is_number = _probes(sheet, question, _IS_NUMBER)
+            if texts & _true_for(is_number, run(solutions(sheet), probes=list(is_number))):
+                doubt = tr("Its tests expect a plain number, but the answer has quotes or commas.")
+        yield mark, doubt
+
+
+def _probes(sheet: OwnSheet, question: OwnQuestion, condition: str) -> dict[Probe, str]:
+    """Return a probe of a condition, and its name, for each answer that a question's tests read."""
+    cells = sheet.cells_of(question.name)
+    return {
+        Probe(sheet.cells.index(test), condition.format(name)): name
+        for test in cells
+        if test.role is Role.TEST
+        for name in sorted(tested_names(cells) & usage_of(test.text).read)
+    }
+
+
+def _true_for(probes: Mapping[Probe, str], results: Sequence[Result]) -> set[str]:
+    return {
+        probes[x.source]
+        for x in results
+        if isinstance(x.source, Probe) and x.source in probes and x.value is True
+    }
 
 
 def _mark(
@@ -43,7 +75,7 @@ def _mark(
     elsewhere: Sequence[Written],
 ) -> tuple[Mark, str]:
     changed = (x for x in dict.fromkeys([*written, *elsewhere]) if not x.is_unchanged)
-    answer = "\n\n".join(each.text.strip("\n") for each in changed if each.text.strip())
+    answer = "\n\n".join(each.text.strip("\n") for each in changed)
     shown = answer if len(answer) <= TEXT_MAX else f"{answer[:TEXT_MAX]} ..."
     in_words = answer if question.is_in_words else ""
     mark = Mark(question.name, 0, question.points, shown, in_words=in_words)
@@ -100,7 +132,7 @@ def _doubt(written: Sequence[Written], results: Sequence[Result]) -> str:
     answers = [each for each in written if each.is_answer]
     if not answers:
         return tr("Its answer cell is missing.")
-    if all(each.is_unchanged or not each.text.strip() for each in answers):
+    if all(each.is_unchanged for each in answers):
         return tr("Its answer cell is blank, but the student wrote somewhere else.")
     for result in results:
         source, failure = result.source, result.failure

@@ -56,3 +56,20 @@ def test_partial_credit_stays_within_the_points_of_its_test(marks):
     cells = [answer("x", "x = 1"), check("up", "x"), check("down", "2 - x", 2)]
     ((mark, _),) = marks(cells, x="x = 9")
     assert mark.points == 1
+
+
+def test_number_with_a_unit_or_commas_is_held_but_a_wrong_answer_is_not(marks):
+    # The solution, the student's answer, and whether it is held.
+    cases = [
+        ("144.67", "'144.67 MB'", True),
+        ("12000", "'约1.2万次'", True),
+        ("5616971", "5,616,971", True),
+        ("144.67", "150", False),
+        ("'7 MB'", "'8 MB'", False),
+        ("1, 2", "2, 1", False),
+    ]
+    cells = []
+    for at, (right, _, _) in enumerate(cases):
+        cells += [answer(f"q{at}", f"x = {right}"), check(f"t{at}", f"assert x == ({right})")]
+    found = marks(cells, **{f"q{at}": f"x = {each[1]}" for at, each in enumerate(cases)})
+    assert [("plain number" in doubt, x.points) for x, doubt in found] == [(x[2], 0) for x in cases]
