@@ -84,7 +84,9 @@ def _rejoin(lab: ReplicationLab, old: str, new: str) -> None:
         pipeline = client.pipeline(transaction=False).set("probe", 1).delete("probe").wait(1, 100)
         return bool(pipeline.execute()[-1])
 
-    lab.wait_until(has_acknowledged, timeout=_SYNC_SECONDS)
+    # The first probe may arrive with the snapshot, up to a second before later writes flow.
+    for _ in range(2):
+        lab.wait_until(has_acknowledged, timeout=_SYNC_SECONDS)
 
 
 def _oversold(stock: int, run: Run) -> str:
