@@ -61,11 +61,15 @@ Points = Mapping[str, float | None]
 
 @dataclass(frozen=True)
 class GradingResult:
-    """The expected and actual points of a grading run, with its duration and output."""
+    """The expected and actual points of a grading run, with its output and its duration.
+
+    The points are those after the command was repeated, which took `seconds_again`.
+    """
 
     expected: Points
     found: Points
     seconds: float
+    seconds_again: float
     output: str
 
     @property
@@ -85,22 +89,27 @@ def grading_rows(plan: Plan) -> Iterator[Row]:
     with tempfile.TemporaryDirectory(prefix="redislab-class-") as folder:
         outcome = run(Path(folder), students, SHEET_NAME)
     yield Row(f"grading a class of {students}", outcome.seconds, TARGET_SECONDS, "at most", "s")
+    yield Row("grading it again", outcome.seconds_again / outcome.seconds, 0.2, "at most", "x")
     wrong = outcome.mismatches
     yield Row("grades that differ from the plan", len(wrong), 0, "at most", "", "; ".join(wrong))
 
 
 def run(folder: Path, students: int, sheet: str) -> GradingResult:
-    """Generate a class in `folder`, grade it with the real command, and read the gradebook."""
+    """Generate a class in `folder`, grade it twice with the real command, and read the gradebook."""
     expected = generate_class(folder, students, sheet)
     command = [sys.executable, "-m", "redislab", "sheets", "grade", "download.zip"]
     command += ["--students", "roster.csv", "--out", "grades.csv", "--gradebook", "import.csv"]
-    start = time.perf_counter()
-    done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, check=True)
-    seconds = time.perf_counter() - start
+    seconds = []
+    for _ in range(2):
+        start = time.perf_counter()
+        done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, check=True)
+        seconds.append(time.perf_counter() - start)
     with (folder / "import.csv").open(encoding="utf-8-sig", newline="") as file:
         cells = {row["ID number"]: row[_gradebook_column(sheet)] for row in csv.DictReader(file)}
     found = {student: None if cell in {"", "-"} else float(cell) for student, cell in cells.items()}
-    return GradingResult(expected, found, seconds, done.stdout.decode(errors="replace"))
+    return GradingResult(
+        expected, found, seconds[0], seconds[1], done.stdout.decode(errors="replace")
+    )
 
 
 def generate_class(folder: Path, students: int, sheet_name: str) -> Points:
@@ -210,8 +219,8 @@ def main() -> int:
         outcome = run(folder, options.students, find_sheet(options.sheet).name)
     print(outcome.output, *outcome.mismatches, sep="\n")
     print(
-        f"{options.students} students graded in {outcome.seconds:.1f} s;"
-        f" {len(outcome.mismatches)} grades differ from the plan"
+        f"{options.students} students graded in {outcome.seconds:.1f} s, and again in"
+        f" {outcome.seconds_again:.1f} s; {len(outcome.mismatches)} grades differ from the plan"
     )
     return 1 if outcome.mismatches else 0
 

@@ -28,11 +28,15 @@ class EncodingError(ValueError):
     """A file can't be turned into text; the message names the cause."""
 
 
-class Remembered(str):
+@dataclass(frozen=True)
+class Remembered:
     """An encoding that was named for earlier tables, which had these `non_ascii_words`."""
 
-    __slots__ = ("words",)
-    words: list[str]
+    name: str
+    words: frozenset[str]
+
+
+type TableEncoding = str | Remembered | None
 
 
 @dataclass(frozen=True)
@@ -62,7 +66,6 @@ def decode(
     *,
     errors: str = "strict",
     among: Sequence[str] = SAVED_ENCODINGS,
-    is_table: bool = False,
     final: bool = True,
 ) -> Text:
     """Decode a file: by its byte-order mark, as UTF-8, or else as chardet guesses.
@@ -73,14 +76,11 @@ def decode(
             though only some of them are in a code page.
         errors: What to do with bytes that the encoding lacks, as in `bytes.decode`.
         among: The encodings to guess from.
-        is_table: Whether to call `decode_table` instead.
         final: False if `data` is only the beginning, and may end inside a character.
 
     Raises:
         EncodingError: No encoding fits, or the chosen one doesn't.
     """
-    if is_table:
-        return decode_table(data, encoding)
     certain = _certain_encoding(data, final)
     chosen = certain or encoding or _guesses(data, among)[0]
     try:
@@ -93,15 +93,15 @@ def decode(
     return Text(content, chosen, is_certain=certain is not None)
 
 
-def decode_table(data: bytes, encoding: str | None) -> Text:
+def decode_table(data: bytes, encoding: TableEncoding) -> Text:
     """Decode a table of names, or raise EncodingError with the readings to choose from.
 
     The guess must confirm the Western reading, or a `Remembered` one. That one also holds for a
     new version of an earlier table, which has mostly the same words.
     """
-    earlier = encoding if isinstance(encoding, Remembered) else None
-    if encoding != earlier or _certain_encoding(data, final=True):
-        return decode(data, encoding)
+    if isinstance(encoding, str) or _certain_encoding(data, final=True):
+        return decode(data, encoding if isinstance(encoding, str) else None)
+    earlier, known = (encoding.name, encoding.words) if encoding else (None, frozenset())
     # English headings and numbers would outvote the few names. Only UTF-16 and UTF-32 have NULs.
     cells = [cell for cell in re.split(rb'[,;"\t\r\n]', data) if not cell.isascii()]
     guesses = _guesses(data if b"\0" in data else b"\n".join(cells), SAVED_ENCODINGS)
@@ -115,10 +115,10 @@ def decode_table(data: bytes, encoding: str | None) -> Text:
     # chardet often takes Western letters for those of another single-byte code page.
     is_trusted = content == data.decode("cp1252", "replace") or len(content) < len(data)
     is_confirmed = is_trusted and content == data.decode(guesses[0], "replace")
+    if expected == "cp1252" and set(content) & set("ýþðÝÞÐ"):
+        is_confirmed = False  # chardet takes Turkish for Icelandic, as in Yýlmaz
     words = non_ascii_words(content)
-    is_known = (
-        earlier and earlier == expected and 2 * len(words.intersection(earlier.words)) > len(words)
-    )
+    is_known = earlier == expected and 2 * len(words & known) > len(words)
     if is_known or (is_confirmed and expected in {earlier, "cp1252"}):
         return Text(content, expected, is_certain=False)
     # The first cells may be headings, so the question shows the last ones.

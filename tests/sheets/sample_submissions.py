@@ -5,11 +5,14 @@ import json
 import re
 import zipfile
 
-from redislab.sheets.grader.results import finalize_grades
+from redislab.sheets.catalog import find_sheet
+from redislab.sheets.grader.results import finalize_grades, versions_of
 from redislab.sheets.seeds import seed_of
 from redislab.sheets.sheet import Sheet
-from redislab.sheets.submissions.matching import match_submissions
-from redislab.sheets.submissions.records import Grade, Mark
+from redislab.sheets.submissions.archives import collect
+from redislab.sheets.submissions.matching import match_files, with_known_sheet
+from redislab.sheets.submissions.records import Grade, Mark, Note
+from redislab.sheets.submissions.uploaders import Directory
 from tests.sheets.students import COURSE_KEY
 
 
@@ -41,6 +44,14 @@ def write_files(folder, files):
     return folder
 
 
+def match_submissions(source, key, students, *, sheet=None, edition=None, **options):
+    """Match the files of a folder or zip file, as hand-ins for the first sheet among them."""
+    found = collect(source, Directory(students).names_student)
+    files = [with_known_sheet(each, edition, None) for each in found]
+    sheet = find_sheet(sheet or next((x.work.sheet for x in files if x.work), "5")).name
+    return match_files(files, key, students, sheet=sheet, edition=edition, **options)
+
+
 def match_and_grade(source, students, **options):
     """Return the batch and the grades by ID. A notebook with a cell `worth N` earns N points."""
     batch = match_submissions(source, COURSE_KEY, students, **options)
@@ -53,9 +64,9 @@ def match_and_grade(source, students, **options):
             for at, each in enumerate(questions)
         )
         possible = sum(each.possible for each in marks)
-        path = str(task.work.path)
-        graded.append(Grade(task.student, task.work.sheet, possible, marks, path, task.notes))
-    grades = finalize_grades(batch, graded, students, options.get("overrides"))
+        notes = tuple(map(Note, task.notes))
+        graded.append(Grade(task.student, task.work.sheet, possible, marks, task.name, notes))
+    grades = finalize_grades(batch, versions_of(batch, graded), students, options.get("overrides"))
     return batch, {each.student.id: each for each in grades}
 
 

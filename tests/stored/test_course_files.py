@@ -41,7 +41,8 @@ def test_sheet_with_own_questions_is_unchanged_and_earns_its_points(tmp_path, mo
     assert row["notes"] == "NEEDS REVIEW: Question 4 (sessions): It is graded by hand."
 
 
-def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch, capsys):
+@pytest.mark.parametrize("results", [".", "elsewhere"])
+def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch, capsys, results):
     monkeypatch.chdir(tmp_path)
     with tarfile.open(FILES / "course-1.tar.xz") as archive:
         for each in filter(tarfile.TarInfo.isfile, archive):
@@ -49,14 +50,17 @@ def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch,
             Path(each.name).write_bytes(archive.extractfile(each).read())
     page = Path("feedback/sheet-5-4712.html")
     feedback = page.read_bytes()
-    options = ["--students", "class.csv", "--out", "grades.csv", "--gradebook", "import.csv"]
+    table = Path(results, "grades.csv")
+    # The last import is today's export, with the 0 that the late hand-in replaces.
+    shutil.copy("import.csv", "class.csv")
+    options = ["--students", "class.csv", "--out", str(table), "--gradebook", "import.csv"]
     assert main(["sheets", "grade", "sheets", *options]) != 0
     assert "only the blank sheets" in capsys.readouterr().err
 
     # The ledgers vouch for the files and the edition, and the record has the other grades.
     shutil.copy(FILES / "sheets" / "english.json", "sheet-5-4711.ipynb")
     assert main(["sheets", "grade", "sheet-5-4711.ipynb", *options]) == 0
-    rows = list(csv.DictReader(Path("grades.csv").read_text(encoding="utf-8-sig").splitlines()))
+    rows = list(csv.DictReader(table.read_text(encoding="utf-8-sig").splitlines()))
     assert [(row["name"], row["points"], row["question 1"]) for row in rows] == [
         ("Ada Lovelace", "15", "2"),
         ("Ben Miller", "1.5", "1.5"),
@@ -65,6 +69,21 @@ def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch,
     assert rows[0]["notes"] == ""
     assert "Right idea" in rows[1]["notes"]
     assert page.read_bytes() == feedback
+    assert "4711,Ada Lovelace,15" in Path("import.csv").read_text(encoding="utf-8-sig")
+
+    # Today's overrides apply to a recorded grade, which lasts until its notebook is stored.
+    Path(".redislab-grades.json").unlink()
+    Path("overrides.csv").write_text("student,sheet,points,reason", encoding="utf-8")
+    for source, is_recorded in (("sheet-5-4711.ipynb", True), ("submitted", False)):
+        capsys.readouterr()
+        assert main(["sheets", "grade", source, *options]) == 0
+        assert ("kept the points of version 2.0" in capsys.readouterr().out) == is_recorded
+        rows = list(csv.DictReader(table.read_text(encoding="utf-8-sig").splitlines()))
+        assert [(x["points"], x["question 1"]) for x in rows] == [
+            ("15", "2"),
+            ("0", "0"),
+            ("0", ""),
+        ]
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,8 @@ from redislab.sheets.handout.printing import PrintingError
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD_MAX
 from redislab.sheets.submissions.matching import VERSIONS_MAX
-from redislab.sheets.submissions.overrides import COLUMNS, DEFAULT_FILE, NO_STUDENT
+from redislab.sheets.submissions.overrides import ADD_COLUMN, COLUMNS, DEFAULT_FILE, NO_STUDENT
+from redislab.sheets.submissions.store import STORE_FOLDER
 from redislab.sheets.submissions.submission import BYTES_MAX
 from redislab.textfiles import encoding_name
 
@@ -41,19 +42,24 @@ folder or name it with --key.
 """
 
 _GRADING_HELP = f"""\
+late hand-ins and regrading:
+  The hand-ins are added to {STORE_FOLDER}, beside the course key. Each run grades all that it has
+  for the sheet, by today's class list, overrides and questions. Start a new term in a new folder.
+
 how files are matched to students:
   A file belongs to the uploader that Moodle, Canvas or Blackboard put in its name. Other files are
   matched by a student's ID or folder in the path, and then by the ID on the sheet.
   {VERSION_RULE_NOTE}
-  A student who handed in nothing gets 0, unless they have a grade already or a file is unassigned.
+  A student who handed in nothing gets 0, unless a file is unassigned.
   A student with only an unreadable file or someone else's sheet is marked NEEDS REVIEW, and gets no
   grade in the gradebook until you decide.
 
 overrides:
   Write your decisions in {DEFAULT_FILE}, which is read on every run. Students see the reasons.
-    {",".join(COLUMNS)}
+    {",".join(COLUMNS)},{ADD_COLUMN}
     4711,3,,20,,Oral exam                     sets the total
     4712,3,4,2.5,,Right idea                  sets question 4
+    4712,3,,,,Late,-2                         subtracts points, or adds them
     4713,3,,,late/x.ipynb,Sent by email       assigns a file or folder to a student
     {NO_STUDENT},3,,,demo.ipynb,My own test         leaves a file out
 
@@ -141,8 +147,9 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "folder",
         type=paths.expand,
+        nargs="?",
         metavar="HAND-INS",
-        help="a folder, a zip file or a single notebook",
+        help="a folder, a zip file or a single notebook to add to the stored ones",
     )
     add("--students", type=paths.expand, metavar="FILE", help="the class list")
     _add_column_arguments(parser)
@@ -238,7 +245,8 @@ def _add_encoding_argument(parser: argparse.ArgumentParser) -> None:
         "--encoding",
         type=encoding_name,
         metavar="NAME",
-        help="the encoding of the files that aren't UTF-8, such as gbk (default: guessed)",
+        help="the encoding of the files that aren't UTF-8, such as gbk; the course remembers it"
+        " for its tables",
     )
 
 

@@ -12,14 +12,11 @@ from redislab.sheets.cli.console import print_line
 from redislab.sheets.handout.outputs import record_encoding, recorded_encoding
 from redislab.sheets.roster.classlist import ZIP_SIGNATURE
 from redislab.sheets.submissions.overrides import DEFAULT_FILE
-from redislab.textfiles import EncodingError, decode_table, non_ascii_words
+from redislab.textfiles import EncodingError, TableEncoding, decode_table, non_ascii_words
 
 
-def table_encoding(options: argparse.Namespace) -> str | None:
-    """Return the encoding for `decode_table`: the option, or else the course's earlier answer.
-
-    Pass it on unchanged, because an earlier answer is a `Remembered` string.
-    """
+def table_encoding(options: argparse.Namespace) -> TableEncoding:
+    """Return the encoding for `decode_table`: the option, or else the course's earlier answer."""
     named: str | None = options.encoding
     return named or recorded_encoding(options.key)
 
@@ -45,7 +42,7 @@ def remember_encoding(options: argparse.Namespace, *other_tables: Path) -> None:
     if all(_reading(data, earlier) == content for data, content in texts.items()):
         return
     name, words = codecs.lookup(options.encoding).name, non_ascii_words("\n".join(texts.values()))
-    if earlier is not None and earlier == name:
+    if earlier is not None and earlier.name == name:
         words.update(earlier.words)
     try:
         record_encoding(options.key, name, words)
@@ -56,7 +53,7 @@ def remember_encoding(options: argparse.Namespace, *other_tables: Path) -> None:
         )
 
 
-def _reading(data: bytes, encoding: str | None) -> str | None:
+def _reading(data: bytes, encoding: TableEncoding) -> str | None:
     try:
         return decode_table(data, encoding).content
     except EncodingError:

@@ -1,139 +1,118 @@
-"""The files of `redislab sheets grade`: what earlier runs left, and what this run writes."""
+"""The files that `redislab sheets grade` writes: tables, a gradebook and feedback pages."""
 
 import argparse
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Sequence
 from pathlib import Path
 
-from redislab.sheets.catalog import find_sheet
 from redislab.sheets.cli.console import plural, print_line
-from redislab.sheets.grader import feedback, gradebook, grades
-from redislab.sheets.grader.record import RECORD_FILE, SheetRecord, dump_record, read_record
-from redislab.sheets.grader.regrading import Action, SheetRun
+from redislab.sheets.cli.sheet_run import SheetRun
+from redislab.sheets.grader import feedback, grades
+from redislab.sheets.handout import privacy
 from redislab.sheets.handout.moodle_zip import MoodleZip
-from redislab.sheets.handout.outputs import Outputs
-from redislab.sheets.handout.privacy import make_private_folder
+from redislab.sheets.handout.outputs import Outputs, recorded_purpose
 from redislab.sheets.own_sheet import OwnSheet
-from redislab.sheets.roster.classlist import ClassListError, Roster, Student
-from redislab.sheets.seeds import normalize_id
+from redislab.sheets.roster.classlist import Roster, Student
 from redislab.sheets.submissions.matching import full_name
-from redislab.sheets.submissions.overrides import Overrides
-from redislab.sheets.submissions.records import Grade, SubmissionBatch
+from redislab.sheets.submissions.records import Grade
 
 
 class GradeFiles:
-    """The tables, the gradebook, the feedback pages and the record that the options ask for.
+    """The tables, the gradebook and the feedback pages that the options ask for.
 
     Attributes:
         tables: The paths of the tables and the gradebook.
-        paths: These, the feedback folder and the record.
-        records: What is on record for this course key, by sheet.
+        folder: The folder of the results, or None if there are none.
+        paths: The tables, the gradebook and the feedback folder.
+        separator: The cell separator that the instructor's spreadsheet expects.
         moodle: The zip file for Moodle, if the caller sets one.
     """
 
     def __init__(
         self, options: argparse.Namespace, roster: Roster | None, key_id: str, own: OwnSheet | None
     ) -> None:
-        self._options, self._roster, self._key_id, self._own = options, roster, key_id, own
+        self._options, self._key_id, self._own = options, key_id, own
         out: Path | None = options.out
-        self._grade_tables = [out, out.parent / f"{out.stem}-questions.csv"] if out else []
+        endings = ["questions.csv", *(["tests.csv"] if own and own.has_tests else [])]
+        self._grade_tables = (
+            [out, *(out.parent / f"{out.stem}-{x}" for x in endings)] if out else []
+        )
         self.tables: list[Path] = [*self._grade_tables, *filter(None, [options.gradebook])]
         folder = self.tables[0].parent if self.tables else options.feedback
-        folder = folder or (options.moodle_zip and options.moodle_zip.parent)
-        self._feedback: Path | None = options.feedback or (folder and folder / "feedback")
-        self._record_file: Path | None = folder and folder / RECORD_FILE
-        self._record = read_record(self._record_file) if self._record_file else {}
-        self.records = self._record.setdefault(key_id, {})
-        self.paths = [*self.tables, *filter(None, [self._feedback, self._record_file])]
+        self.folder: Path | None = folder or (options.moodle_zip and options.moodle_zip.parent)
+        self._feedback: Path | None = options.feedback or (self.folder and self.folder / "feedback")
+        self.paths = [*self.tables, *filter(None, [self._feedback])]
+        self.separator = roster.separator if roster else ","
         self.moodle: MoodleZip | None = None
         self._outputs: dict[str, Outputs] = {}
-        self._pages: dict[tuple[str, Student], Path] = {}
-        self._table_sheets: list[str] = []
 
-    def start(self, sheet: str, batch: SubmissionBatch, overrides: Overrides | None) -> SheetRun:
-        """Return the run for a sheet, which knows the record, the export and the feedback pages."""
-        if (self._options.gradebook or self.moodle) and len(batch.editions) > 1:
-            option = "--gradebook" if self._options.gradebook else "--moodle-zip"
-            raise ValueError(
-                f"the hand-ins have sheets {', '.join(batch.editions)}, but {option} takes one:"
-                " choose it with --sheet"
-            )
-
-        def has_page(student: Student) -> bool:
-            path = self._page(sheet, student)
-            return bool(path and path.is_file() and feedback.shows_a_grade(path.read_bytes()))
-
-        return SheetRun(
-            sheet,
-            batch,
-            self.records.setdefault(sheet, SheetRecord()),
-            source=str(self._options.folder.resolve()),
-            students=self._roster.students if self._roster else [],
-            overrides=overrides,
-            cells=self._exported_cells(sheet),
-            has_page=has_page,
-        )
+    def table_sheets(self, sheets: Collection[str]) -> list[str]:
+        """Return the sheets that the table has now, if one of these is among them."""
+        purpose = recorded_purpose(self._options.out) if self._options.out else ""
+        names, _, key_id = purpose.rpartition("/")
+        earlier = names.split(",") if key_id == self._key_id else []
+        return earlier if set(earlier) & set(sheets) else []
 
     def check(self, runs: Sequence[SheetRun]) -> None:
-        """Choose the files to write, and raise ValueError if one of them may not be written."""
-        if not runs:
-            return
-        if self._grade_tables:
-            self._check_tables([run.sheet for run in runs])
-        if self._options.gradebook:
-            self._export(runs[0])
-            self._for(runs[0].sheet).check([self._options.gradebook])
-        if self.moodle:
-            self._for(runs[0].sheet).check([self.moodle.path])
-        for run in runs:
-            pages = {
-                (run.sheet, student): path
-                for student in run.actions
-                if (path := self._page(run.sheet, student)) and self._gets_page(run, student, path)
-            }
-            self._for(run.sheet).check(pages.values())
-            self._pages |= pages
+        """Raise ValueError if a table may not be written. The gradebook is the first run's."""
+        sheets = [run.batch.sheet for run in runs]
+        self._for(*(self.table_sheets(sheets) or sheets)).check(self._grade_tables)
+        others = (self._options.gradebook, self.moodle.path if self.moodle else None)
+        self._for(sheets[0]).check(filter(None, others))
+        pages = (self._page(run.batch.sheet, each) for run in runs for each in run.students)
+        privacy.require_ignored(filter(None, pages))
 
-    def write(self, runs: Sequence[SheetRun], settled: Sequence[Grade]) -> None:
-        """Write the files that `check` chose. The record comes first, as it can restore them."""
-        rows = self._table_rows(settled) if self._grade_tables else []
+    def pages(self, runs: Sequence[SheetRun]) -> dict[Path, tuple[Grade, bytes]]:
+        """Return the pages that change, or raise ValueError if one of them may not be replaced.
+
+        A page that the instructor has edited stays as long as the grader has nothing new to say.
+        """
+        changed: dict[Path, tuple[Grade, bytes]] = {}
+        for run in runs:
+            outputs, own = self._for(run.batch.sheet), {}
+            for grade in run.outcome.grades:
+                path = self._page(grade.sheet, grade.student)
+                if path and not isinstance(grade, grades.GradedElsewhere):
+                    data = feedback.page(grade, self._own).encode()
+                    if self._options.force or not outputs.has_written(path, data):
+                        own[path] = grade, data
+            outputs.check(own)
+            changed |= own
+        return changed
+
+    def write(self, runs: Sequence[SheetRun], pages: dict[Path, tuple[Grade, bytes]]) -> None:
+        """Write the tables and these pages."""
+        first = runs[0]
         if self._feedback:
-            make_private_folder(self._feedback)
-        if self._record_file:
-            self._for().write(self._record_file, dump_record(self._record))
+            privacy.make_private_folder(self._feedback)
         if self._grade_tables:
-            self._write_tables(rows)
-        if self._options.gradebook:
-            export = self._export(runs[0])
-            self._for(runs[0].sheet).write(self._options.gradebook, export.data)
+            self._write_tables(sorted(runs, key=lambda run: run.batch.sheet))
+        if self._options.gradebook and first.export:
+            self._for(first.batch.sheet).write(self._options.gradebook, first.export.data)
             print_line(f"Gradebook to import: {self._options.gradebook}")
-            for note in export.notes:
+            for note in first.export.notes:
                 print_line(f"  {note}")
-        for grade in settled:
-            if path := self._pages.get((grade.sheet, grade.student)):
-                self._for(grade.sheet).write(path, feedback.page(grade, self._own).encode())
+        for path, (grade, data) in pages.items():
+            self._for(grade.sheet).write(path, data)
         if self.moodle:
-            self._write_moodle_zip(self.moodle, runs[0], settled)
+            self._write_moodle_zip(self.moodle, first)
         for outputs in self._outputs.values():
             outputs.close()
         if self._feedback:
             print_line(f"A feedback page for each student: {self._feedback}")
-            print_line()
 
-    def _write_moodle_zip(self, moodle: MoodleZip, run: SheetRun, settled: Iterable[Grade]) -> None:
-        """Pack the pages of all final grades, also earlier ones, which may not be uploaded yet."""
-        outputs, files, left_out = self._for(run.sheet), [], []
-        for grade in settled:
-            action, path = run.actions[grade.student], self._page(run.sheet, grade.student)
+    def _write_moodle_zip(self, moodle: MoodleZip, run: SheetRun) -> None:
+        """Pack the pages of all final grades, with the instructor's edits."""
+        files, left_out = [], []
+        for grade in run.outcome.grades:
+            path = self._page(grade.sheet, grade.student)
             assert path is not None
             if grade.held:  # the page may show solutions to a student who has to hand in again
                 left_out.append(f"{full_name(grade.student)}, whose grade needs review")
-            elif action is Action.LEAVE:
+            elif isinstance(grade, grades.GradedElsewhere):
                 left_out.append(f"{full_name(grade.student)}, who was graded elsewhere")
-            elif action is Action.KEEP and path.is_file() and not outputs.is_own(path):
-                files.append((grade.student, path.name, path.read_bytes()))  # with the edits
             else:
-                files.append((grade.student, path.name, feedback.page(grade, self._own).encode()))
-        outputs.write(moodle.path, moodle.pack(files))
+                files.append((grade.student, path.name, path.read_bytes()))
+        self._for(run.batch.sheet).write(moodle.path, moodle.pack(files))
         print_line(f"{plural(len(files), 'feedback page')} to upload to Moodle: {moodle.path}")
         for each in left_out:
             print_line(f"  Left out: {each}")
@@ -145,66 +124,16 @@ class GradeFiles:
     def _page(self, sheet: str, student: Student) -> Path | None:
         return self._feedback and self._feedback / grades.page_name(sheet, student.id)
 
-    def _gets_page(self, run: SheetRun, student: Student, path: Path) -> bool:
-        action = run.actions[student]
-        if action is Action.LEAVE or not path.exists():
-            return action is not Action.LEAVE
-        if action is Action.OVERRIDE or run.has_notebook(student):
-            return True
-        # Without a notebook, a new page has less to say than one from anywhere else.
-        if normalize_id(student.id) in run.record.entries:
-            return action is Action.GRADE and self._for(run.sheet).is_own(path)
-        return self._options.force and not feedback.shows_a_grade(path.read_bytes())
-
-    def _exported_cells(self, sheet: str) -> dict[str, str]:
-        if self._roster is None:
-            return {}
-        label, column = find_sheet(sheet, self._own).label, self._options.gradebook_column
-        try:
-            return gradebook.exported_cells(self._roster, label, column=column)
-        except ClassListError:
-            if self._options.gradebook:
-                raise
-            return {}  # no column is known to be this sheet's, and none is written
-
-    def _export(self, run: SheetRun) -> gradebook.Export:
-        assert self._roster is not None
-        sheet, column = find_sheet(run.sheet, self._own), self._options.gradebook_column
-        possible = sum(sheet.points(run.edition).values())
-        return gradebook.export(
-            self._roster, sheet.label, possible, run.points, column=column, edited=run.edited
-        )
-
-    def _check_tables(self, sheets: list[str]) -> None:
-        """Check the tables. One that has a sheet of this run keeps the rows of its other sheets."""
-        out = self._options.out
-        earlier = [sheet for sheet, each in self.records.items() if out.name in each.tables]
-        if not (set(earlier) & set(sheets) and out.exists()):
-            earlier = []
-        self._for(*(earlier or sheets)).check(self._grade_tables)
-        self._table_sheets = sorted({*sheets, *earlier})
-        for sheet in self.records.keys() - earlier:
-            self.records[sheet].tables.pop(out.name, None)
-
-    def _table_rows(self, settled: Iterable[Grade]) -> list[Grade]:
-        """Return the table's grades, with those of students who have left the class list."""
-        rows: list[Grade] = []
-        for sheet in self._table_sheets:
-            record, name = self.records[sheet], self._options.out.name
-            own = {normalize_id(x.student.id): x for x in settled if x.sheet == sheet}
-            for student in record.tables.get(name, ()):
-                if student not in own and student in record.entries:
-                    own[student] = record.entries[student].grade
-            record.tables[name] = list(own)
-            rows += own.values()
-        return rows
-
-    def _write_tables(self, rows: Sequence[Grade]) -> None:
-        outputs, (out, questions) = self._for(*self._table_sheets), self._grade_tables
-        separator = "," if self._roster is None else self._roster.separator
-        table = grades.table(rows, separator=separator, plain=self._options.plain)
-        outputs.write(out, table.encode("utf-8-sig"))
-        print_line(f"Grades: {out}")
-        table = grades.question_table(grades.by_question(rows), separator=separator)
-        outputs.write(questions, table.encode("utf-8-sig"))
-        print_line(f"Results per question: {questions}")
+    def _write_tables(self, runs: Sequence[SheetRun]) -> None:
+        rows, separator = [x for run in runs for x in run.outcome.grades], self.separator
+        tables = {
+            "Grades": grades.table(rows, separator=separator, plain=self._options.plain),
+            "Results per question": grades.question_table(
+                grades.by_question(rows), separator=separator
+            ),
+            "Failed tests, for you only": grades.failed_tests_table(rows, separator=separator),
+        }
+        outputs = self._for(*(run.batch.sheet for run in runs))
+        for path, (label, table) in zip(self._grade_tables, tables.items(), strict=False):
+            outputs.write(path, table.encode("utf-8-sig", "replace"))
+            print_line(f"{label}: {path}")

@@ -4,6 +4,8 @@ import csv
 import io
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
 
 from redislab.sheets.cli.console import plural
 from redislab.sheets.grader.grades import (
@@ -12,23 +14,47 @@ from redislab.sheets.grader.grades import (
     decisions,
     notes_for_instructor,
 )
-from redislab.sheets.grader.regrading import Outcome
-from redislab.sheets.grader.results import NOTHING_SUBMITTED, VERSION_RULE_NOTE
+from redislab.sheets.grader.results import VERSION_RULE_NOTE
+from redislab.sheets.roster.classlist import Student
+from redislab.sheets.submissions.archives import File
 from redislab.sheets.submissions.matching import full_name
 from redislab.sheets.submissions.overrides import COLUMNS, NO_STUDENT
 from redislab.sheets.submissions.records import Grade, SubmissionBatch
 
 
-def details(grades: Sequence[Grade], batch: SubmissionBatch) -> Iterator[str]:
+@dataclass
+class Outcome:
+    """The grades of a whole class for one sheet.
+
+    Attributes:
+        batch: The matched hand-ins.
+        grades: A grade for each student.
+        files: The stored files.
+        words: The table for answers in words, if the sheet has such questions.
+        earlier: The points that were last written for each student who has final ones now.
+        warnings: What the instructor has to look at, apart from the holds.
+        remarks: What is only good to know.
+    """
+
+    batch: SubmissionBatch
+    grades: list[Grade] = field(default_factory=list)
+    files: Sequence[File] = ()
+    words: Path | None = None
+    earlier: dict[Student, float] = field(default_factory=dict)
+    warnings: list[str] = field(default_factory=list)
+    remarks: list[str] = field(default_factory=list)
+
+
+def details(outcome: Outcome) -> Iterator[str]:
     """Yield the lines for each student, each question and each file that was not graded."""
+    grades, batch = outcome.grades, outcome.batch
     for each in grades:
         is_unknown = isinstance(each, GradedElsewhere) or (each.held and not each.marks)
         points = "?" if is_unknown else f"{each.points:g}"
         line = f"{full_name(each.student):<28} sheet {each.sheet:<6} {points:>5} of {each.possible}"
         yield line
         yield from (f"    {note}" for note in notes_for_instructor(each).splitlines())
-    versions = Counter((task.student.id, task.work.sheet) for task in batch.tasks)
-    if any(number > 1 for number in versions.values()):
+    if any(number > 1 for number in Counter(task.student for task in batch.tasks).values()):
         yield VERSION_RULE_NOTE
     results = by_question(grades)
     for sheet in dict.fromkeys(each.sheet for each in results):
@@ -45,45 +71,34 @@ def details(grades: Sequence[Grade], batch: SubmissionBatch) -> Iterator[str]:
         yield f"not graded: {name}: {reason}"
 
 
-def summary(outcome: Outcome, batch: SubmissionBatch, overrides_file: str) -> Iterator[str]:
+def summary(outcomes: Sequence[Outcome], overrides_file: str) -> Iterator[str]:
     """Yield the closing lines: the counts, the remarks, and what the instructor must decide."""
-    grades = [each for each in outcome.grades if not isinstance(each, GradedElsewhere)]
-    held = [each for each in grades if each.held]
+    grades = [x for each in outcomes for x in each.grades if not isinstance(x, GradedElsewhere)]
     final = [each for each in grades if not each.held]
-    missing = [each for each in final if NOTHING_SUBMITTED in each.notes and not each.points]
+    missing = [each for each in final if each.is_missing and not each.points]
+    strays = {name for each in outcomes for name in each.batch.strays}
     yield (
         f"{plural(len(final), 'final grade')} ({len(missing)} of them 0 because nothing was handed"
-        f" in), {len(held)} to review, {plural(len(batch.strays), 'file')} not graded."
+        f" in), {len(grades) - len(final)} to review, {plural(len(strays), 'file')} not graded."
     )
-    if outcome.kept or outcome.changes:
-        yield f"{plural(outcome.kept, 'earlier grade')} kept, {len(outcome.changes)} changed."
-    for old, new in outcome.changes:
-        yield f"  {full_name(new.student)}, sheet {new.sheet}: {_result(old)} -> {_result(new)}"
-    unmatched = list(dict.fromkeys([*batch.unmatched, *outcome.unmatched]))
-    items, remarks = [*batch.warnings, *outcome.warnings], []
-    if len(batch.editions) > 1:
-        items.append(f"The hand-ins have sheets {', '.join(batch.editions)}. --sheet picks one.")
-    for each in (*held, *final):
-        student = full_name(each.student) + (
-            f", sheet {each.sheet}" if len(batch.editions) > 1 else ""
-        )
-        others = [remark for remark in each.remarks if remark not in each.decisions]
-        if each.held:
-            items.append(_with_details(f"{student} has no grade yet:", decisions(each)))
-        if each.override is not None:
-            continue
-        if others:
-            points = "" if each.held else f" has {each.points:g} of {each.possible}"
-            remarks.append(_with_details(f"{student}{points}:", others))
-        elif each.marks and not each.points and not each.held:
-            remarks.append(f"{student} handed in a notebook that earned 0 points: {each.file}")
-    items += [f"{name} was not matched to a student." for name in batch.unmatched]
-    items += [
-        f"{name}, from an earlier run, was not matched to a student."
-        for name in unmatched
-        if name not in batch.unmatched
+    pairs = [
+        (x, o.earlier[x.student]) for o in outcomes for x in o.grades if x.student in o.earlier
     ]
-    if not outcome.grades:
+    changes = [(grade, before) for grade, before in pairs if grade.points != before]
+    if pairs:
+        yield f"{plural(len(pairs) - len(changes), 'grade')} as before, {len(changes)} changed."
+    for grade, before in changes:
+        yield f"  {full_name(grade.student)}, sheet {grade.sheet}: {before:g} -> {grade.points:g}"
+    items: list[str] = []
+    remarks: list[str] = []
+    if len(outcomes) > 1:
+        sheets = ", ".join(each.batch.sheet for each in outcomes)
+        items.append(f"The hand-ins have sheets {sheets}. --sheet picks one.")
+    for outcome in outcomes:
+        label = f", sheet {outcome.batch.sheet}" if len(outcomes) > 1 else ""
+        items += _items(outcome, label)
+        remarks += _remarks(outcome, label)
+    if not any(each.grades for each in outcomes):
         items.append("No sheet could be graded. The reasons are above.")
     if remarks:
         yield "Remarks, which hold no grade back:"
@@ -93,22 +108,65 @@ def summary(outcome: Outcome, batch: SubmissionBatch, overrides_file: str) -> It
         return
     yield "Needs your attention:"
     yield from (f"  - {item}" for item in items)
-    if held or unmatched:
+    if rows := [row for each in outcomes for row in _example_rows(each)]:
         yield f"To decide these, put rows like the following in {overrides_file} and grade again."
         yield f'A file can also be assigned to "{NO_STUDENT}".'
-        only = next(iter(batch.editions)) if len(batch.editions) == 1 else "SHEET"
-        rows = [
-            (x.student.id, x.sheet, _question_to_decide(x), "POINTS", "", "REASON")
-            for x in held[:1]
-        ]
-        rows += [("STUDENT", only, "", "", name, "REASON") for name in unmatched]
         out = io.StringIO()
         csv.writer(out).writerows([COLUMNS, *rows])
         yield from (f"  {line}" for line in out.getvalue().splitlines())
 
 
-def _result(grade: Grade) -> str:
-    return "to review" if grade.held else f"{grade.points:g}"
+def _items(outcome: Outcome, label: str) -> Iterator[str]:
+    yield from (*outcome.batch.warnings, *outcome.warnings)
+    if waiting := [x for x in outcome.grades if any(_is_for_words(x, h.question) for h in x.holds)]:
+        yield (
+            f"The answers in words of {plural(len(waiting), 'student')} have no points yet: enter"
+            f" them in {outcome.words}, and grade again."
+        )
+    for grade in _to_decide(outcome):
+        arrivals = [f"{x.name} first came at {x.arrival}" for x in _rivals(outcome, grade)]
+        heading = f"{full_name(grade.student)}{label} has no grade yet:"
+        yield _with_details(heading, [*decisions(grade), *arrivals])
+    yield from (f"{name} was not matched to a student." for name in outcome.batch.unmatched)
+
+
+def _remarks(outcome: Outcome, label: str) -> Iterator[str]:
+    yield from outcome.remarks
+    for each in outcome.grades:
+        student = full_name(each.student) + label
+        if each.override is not None or isinstance(each, GradedElsewhere):
+            continue
+        if each.remarks:
+            points = "" if each.held else f" has {each.points:g} of {each.possible}"
+            yield _with_details(f"{student}{points}:", [note.text for note in each.remarks])
+        elif each.marks and not each.points and not each.held:
+            yield f"{student} handed in a notebook that earned 0 points: {each.file}"
+
+
+def _is_for_words(grade: Grade, question: str) -> bool:
+    return any(mark.question == question and mark.in_words for mark in grade.marks)
+
+
+def _to_decide(outcome: Outcome) -> list[Grade]:
+    """Return the grades that need more than points in the table of words."""
+    return [x for x in outcome.grades if not all(_is_for_words(x, h.question) for h in x.holds)]
+
+
+def _rivals(outcome: Outcome, grade: Grade) -> list[File]:
+    """Return a student's versions in the order of their arrival, if several may be the last."""
+    names = {x.name for x in outcome.batch.tasks if x.student == grade.student and not x.replaced}
+    files = sorted((x for x in outcome.files if x.name in names), key=lambda each: each.arrival)
+    return files if len({each.arrival for each in files}) > 1 else []
+
+
+def _example_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
+    sheet, held = outcome.batch.sheet, _to_decide(outcome)
+    for grade in held[:1]:
+        yield grade.student.id, sheet, _question_to_decide(grade), "POINTS", "", "REASON"
+    for file in (each for grade in held for each in _rivals(outcome, grade)[:-1]):
+        yield NO_STUDENT, sheet, "", "", file.name, "An earlier version"
+    for name in outcome.batch.unmatched:
+        yield "STUDENT", sheet, "", "", name, "REASON"
 
 
 def _with_details(heading: str, lines: Sequence[str]) -> str:

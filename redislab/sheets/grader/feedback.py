@@ -7,10 +7,9 @@ from dataclasses import replace
 
 from redislab.i18n import tr, use_language
 from redislab.sheets.catalog import find_sheet
-from redislab.sheets.grader.results import NOTHING_SUBMITTED
 from redislab.sheets.handout.notebooks import headings
 from redislab.sheets.own_sheet import OwnSheet
-from redislab.sheets.submissions.records import BY_HAND, NOT_GRADED, Grade, Mark
+from redislab.sheets.submissions.records import NEEDS_REVIEW, Grade, Mark
 
 _STYLE = """
 :root { color-scheme: light dark; --page: #fff; --text: #1f2328; --line: #d0d7de; --code: #f3f5f7;
@@ -42,24 +41,15 @@ def page(grade: Grade, own: OwnSheet | None = None) -> str:
         return _page(grade, own)
 
 
-def shows_a_grade(content: bytes) -> bool:
-    """Return whether a feedback page has anything but the 0 for handing in nothing."""
-    signs = ("<b>0 of ", f"<ul><li>{NOTHING_SUBMITTED}</li></ul></section>\n</main>")
-    text = content.decode(errors="replace").replace("\r\n", "\n")
-    return not all(sign in text for sign in signs)
-
-
 def _notes(grade: Grade) -> Iterator[str]:
-    """Yield the student's notes. Only those about an open question still ask for a review."""
-    label = tr("Needs review by the instructor: {note}", note="")
-    decided = tuple(
-        label + tr("Question {number} ({name}): {note}", number=n, name=mark.question, note="")
-        for n, mark in enumerate(grade.marks, 1)
-        if mark.overridden
-    )
-    for note in grade.notes_for_student:
-        is_open = grade.held and not note.startswith(decided)
-        yield note if is_open else note.removeprefix(label)
+    """Yield the student's notes. Only a doubt that is still open asks for a review."""
+    decided = {mark.question for mark in grade.marks if mark.overridden}
+    for note in grade.notes:
+        text = note.translated or note.text
+        is_open = grade.held and note.is_doubt and note.question not in decided
+        yield tr(NEEDS_REVIEW, note=text) if is_open else text
+    if grade.held and grade.marks:
+        yield tr("This grade is provisional until the instructor has reviewed it.")
 
 
 def _page(grade: Grade, own: OwnSheet | None) -> str:
@@ -78,17 +68,17 @@ def _page(grade: Grade, own: OwnSheet | None) -> str:
         f"<style>{_STYLE}</style><main><h1>{topic}</h1>",
         "<p>" + tr("{student}: {score}", student=student, score=total) + "</p>",
     ]
+    notes = "".join(f"<li>{html.escape(note)}</li>" for note in _notes(grade))
     if not grade.marks:  # so there is no sheet that could have named another language
         parts.append("<p>We received nothing that could be graded.</p>")
-    if grade.notes_for_student:
+    if notes:
         heading = tr("Notes on your notebook")
-        notes = "".join(f"<li>{html.escape(note)}</li>" for note in _notes(grade))
         parts.append(f"<section><h2>{heading}</h2><ul>{notes}</ul></section>")
     for number, mark in enumerate(grade.marks, 1):
         # The numbers in the headings are those of the newest edition.
         heading = re.sub(r"^\d+\. ", "", titles.get(mark.question, mark.question))
-        is_reviewed = not grade.held and _is_pending(mark)
-        shown = replace(mark, words="") if is_reviewed else mark
+        is_reviewed = not grade.held and mark.is_pending
+        shown = replace(mark, words="", is_pending=False) if is_reviewed else mark
         parts.append(_question_section(shown, f"{number}. {heading}", mark.question in in_words))
     # A notebook can hold half of a surrogate pair, which no file can be written with.
     return ("\n".join(parts) + "\n</main>\n").encode("utf-8", "replace").decode()
@@ -97,7 +87,7 @@ def _page(grade: Grade, own: OwnSheet | None) -> str:
 def _question_section(mark: Mark, title: str, is_in_words: bool) -> str:
     kind = "full" if mark.points >= mark.possible else "some" if mark.points else "none"
     score = _score(mark.points, mark.possible)
-    if _is_pending(mark):
+    if mark.is_pending:
         kind, score = "some", tr("? of {possible} points", possible=mark.possible)
     lines = [
         f"<section><header><h2>{html.escape(title)}</h2>",
@@ -109,11 +99,6 @@ def _question_section(mark: Mark, title: str, is_in_words: bool) -> str:
     if kind != "full" and mark.right:
         lines.append(_block(tr("A correct solution"), mark.right) + _paragraph(mark.why))
     return "\n".join([*lines, "</section>"])
-
-
-def _is_pending(mark: Mark) -> bool:
-    """Whether the instructor has yet to set a question's points."""
-    return mark.words in {tr(NOT_GRADED), tr(BY_HAND)}
 
 
 def _score(points: float, possible: int) -> str:

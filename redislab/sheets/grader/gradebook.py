@@ -22,7 +22,7 @@ from redislab.sheets.roster.headings import (
 )
 from redislab.sheets.roster.platforms import Format, export_time_column, is_points_row
 from redislab.sheets.roster.table import Row
-from redislab.sheets.seeds import without_float_suffix
+from redislab.sheets.seeds import normalize_id, without_float_suffix
 
 _GRADE_HEADINGS = heading_set(
     "grade, bewertung, note, calificación, valutazione, nota, cijfer, оценка, 成绩, 評点"
@@ -46,10 +46,23 @@ _EXCUSED_MARKERS = heading_set("ex, excused, exempt")
 
 @dataclass(frozen=True)
 class Export:
-    """A CSV file to import, and notes about it for the instructor."""
+    """A CSV file to import.
+
+    Attributes:
+        data: Its content.
+        notes: What the instructor should know about it.
+        edits: The exported cells that were set by hand and differ from the points, by student.
+        excused: The students whom the export shows as excused.
+    """
 
     data: bytes
     notes: tuple[str, ...]
+    edits: Mapping[Student, str]
+    excused: Sequence[Student]
+
+
+type Written = Mapping[str, Collection[tuple[float, float]]]
+"""The points that were written for each normalized student ID, and what they were out of."""
 
 
 def export(
@@ -59,7 +72,7 @@ def export(
     points: Mapping[str, float | None],
     *,
     column: str | None = None,
-    edited: Collection[str] = (),
+    written: Written | None = None,
 ) -> Export:
     """Fill in one gradebook item. Points are scaled if the export shows another maximum.
 
@@ -69,13 +82,13 @@ def export(
         possible: The sheet's maximum points.
         points: The points by `Student.id`. A student who is missing or has None keeps their cell.
         column: The column to fill, by heading or number, if it is not named like `item`.
-        edited: The students whose cell is newer than their points, and stays.
+        written: What earlier runs wrote. Any other value in the export was set by hand, and stays.
 
     Raises:
         ClassListError: The column is missing, ambiguous, or cannot take points. This does not
             depend on `points`, so a call with no points detects it before any grading.
     """
-    draft = _Draft(roster, item, possible, points, column, edited)
+    draft = _Draft(roster, item, possible, points, column, written or {})
     write = {
         Format.CANVAS: _export_canvas,
         Format.MOODLE_GRADES: _export_moodle_grades,
@@ -84,19 +97,7 @@ def export(
         Format.PLAIN: _export_plain,
     }[roster.layout.format]
     data = write(draft)
-    return Export(data, tuple(draft.notes))
-
-
-def exported_cells(roster: Roster, item: str, *, column: str | None = None) -> dict[str, str]:
-    """Return what the class list has for an item, by `Student.id`. Arguments are as in `export`."""
-    at = _grade_column(roster.layout, item, column)
-    rows = {row.line: row for row in roster.layout.rows}
-    return {} if at is None else {each.id: rows[each.row].cell(at) for each in roster.students}
-
-
-def has_grade(cell: str, *, zero_counts: bool = False) -> bool:
-    """Return whether an exported cell has points, or another entry such as "EX"."""
-    return cell not in {"", "-"} and (zero_counts or _number(cell) != 0)
+    return Export(data, tuple(draft.notes), draft.edits, draft.excused)
 
 
 class _Draft:
@@ -109,10 +110,12 @@ class _Draft:
         possible: float,
         points: Mapping[str, float | None],
         choice: str | None,
-        edited: Collection[str],
+        written: Written,
     ) -> None:
         self.roster, self.layout = roster, roster.layout
-        self.possible, self.points, self.edited = possible, points, edited
+        self.possible, self.points, self.written = possible, points, written
+        self.edits: dict[Student, str] = {}
+        self.excused: list[Student] = []
         by_line = {row.line: row for row in self.layout.rows}
         self.rows = [by_line[each.row] for each in roster.students]
         self.column = _grade_column(self.layout, item, choice)
@@ -137,28 +140,29 @@ class _Draft:
                 f" {maximum:g}, so the points are scaled: {self.possible:g} becomes {maximum:g}."
             )
         cells = []
-        excused, replaced, unchanged, edited = [], [], [], []
+        replaced, unchanged = [], []
         for student, row in zip(self.roster.students, self.rows, strict=True):
             old = "" if self.column is None else row.cell(self.column)
             old_number = _number(old)
             earned = self.points.get(student.id)
-            is_excused = normalize_heading(old) in _EXCUSED_MARKERS
-            if earned is None or is_excused or student.id in self.edited:
-                cells.append(
-                    old.replace(",", ".") if re.fullmatch(r"\d+,\d+", old) else old or blank
-                )
-                if earned is None:
-                    unchanged += [] if old_number is None else [student]
-                elif is_excused:
-                    excused.append(student)
-                elif old_number != float(ours := _format_points(earned * factor)):
-                    edited.append(f"{student} ({old}, not {ours})")
-                continue
-            cells.append(_format_points(earned * factor))
-            if old_number is not None and old_number != float(cells[-1]):
-                replaced.append(f"{student} ({old} -> {cells[-1]})")
-        self.note("Excused in the gradebook, so left unchanged", excused)
-        self.note("Changed in the gradebook since grading, so left unchanged", edited)
+            kept = old.replace(",", ".") if re.fullmatch(r"\d+,\d+", old) else old or blank
+            cell = kept if earned is None else _format_points(earned * factor)
+            ours = {
+                float(_format_points(points * maximum / possible if maximum else points))
+                for points, possible in self.written.get(normalize_id(student.id), ())
+            }
+            if earned is None:
+                unchanged += [] if old_number is None else [student]
+            elif normalize_heading(old) in _EXCUSED_MARKERS:
+                self.excused.append(student)
+                cell = kept
+            elif old not in {"", "-"} and old_number != float(cell):
+                if old_number in ours:
+                    replaced.append(f"{student} ({old} -> {cell})")
+                else:
+                    self.edits[student], cell = old, kept
+            cells.append(cell)
+        self.note("Excused in the gradebook, so left unchanged", self.excused)
         self.note("The new points replace a different grade for", replaced)
         self.note("No new points, so the file repeats the exported grade for", unchanged)
         known = {each.id for each in self.roster.students}
@@ -308,7 +312,8 @@ def _export_moodle_worksheet(draft: _Draft) -> bytes:
         )
     draft.notes.append(
         "In Moodle, open the assignment that this worksheet came from, and choose Upload grading"
-        " worksheet. Moodle skips grades that changed after the worksheet was downloaded."
+        " worksheet. Moodle skips the students whose grade or first feedback file is newer than the"
+        " worksheet, so grade with one that you have just downloaded."
     )
     return _csv(table)
 

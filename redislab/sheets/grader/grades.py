@@ -8,16 +8,14 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from redislab.sheets.grader.grading import NEEDS_REVIEW
-from redislab.sheets.grader.results import PROVISIONAL_NOTE
-from redislab.sheets.submissions.records import Grade, Mark
+from redislab.sheets.submissions.records import Grade, Mark, Note
 
 NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
 """Marks a grade that stays out of the gradebook."""
 
 
 class GradedElsewhere(Grade):
-    """The row of a student whose points are only in the gradebook or on a feedback page."""
+    """The row of a student who handed in nothing, and has points in the gradebook."""
 
 
 def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False) -> str:
@@ -55,18 +53,17 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
 def notes_for_instructor(grade: Grade) -> str:
     """Return everything that is noted about a grade, an item per line, with the decisions first."""
     marked = [f"{NEEDS_REVIEW_MARKER}: {each}" for each in decisions(grade)]
-    others = _items(x for x in (*grade.remarks, *grade.notes) if x != PROVISIONAL_NOTE)
+    others = _items((*grade.remarks, *grade.notes))
     return "\n".join([*marked, *(each for each in others if each not in decisions(grade))])
 
 
 def decisions(grade: Grade) -> list[str]:
     """Return what the instructor has to decide before a grade is final, each on one line."""
-    return _items(grade.decisions)
+    return _items(grade.holds)
 
 
-def _items(notes: Iterable[str]) -> list[str]:
-    lines = (" ".join(each.replace(f"{NEEDS_REVIEW}: ", "", 1).split()) for each in notes)
-    return list(dict.fromkeys(lines))
+def _items(notes: Iterable[Note]) -> list[str]:
+    return list(dict.fromkeys(" ".join(each.text.split()) for each in notes))
 
 
 @dataclass(frozen=True)
@@ -126,6 +123,27 @@ def question_table(results: Sequence[QuestionResult], *, separator: str = ",") -
         counts = (getattr(each, name) for name in counted)
         writer.writerow([each.sheet, each.number, each.question, mean, each.possible, *counts])
     return out.getvalue()
+
+
+def failed_tests_table(grades: Sequence[Grade], *, separator: str = ",") -> str:
+    """Return a CSV row for each of the instructor's tests that a student's answer didn't pass."""
+    out = io.StringIO()
+    writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
+    writer.writerow(["student", "name", "question", "test", "line", "message"])
+    for grade in grades:
+        identity = (as_text(grade.student.id), as_text(grade.student.name))
+        for number, mark in enumerate(grade.marks, 1):
+            for test in mark.failed_tests:
+                texts = map(as_prose, (test.cell, test.line, test.message))
+                writer.writerow([*identity, number, *texts])
+    return out.getvalue()
+
+
+def as_prose(text: str) -> str:
+    """Escape a text of any length, so that it stays text even after a spreadsheet has saved it."""
+    text = re.sub(r"[\0-\x08\x0b-\x1f\ud800-\udfff]", " ", text).strip()
+    is_value = not text[:1].isalpha() or text.casefold() in {"true", "false"}
+    return f"'{text}" if text and is_value else text
 
 
 def as_text(cell: str) -> str:

@@ -8,7 +8,7 @@ A separate process (`sandbox.py`) produces the answers and `answers.py` picks th
 It is judged in this process, which the notebook cannot reach.
 
 Lost points are final only if the question is blank, or if its answer was understood. Anything else
-gets a note that starts with `NEEDS_REVIEW`. Points that may not be earned hold the grade too.
+gets a note that is a doubt. Points that may not be earned hold the grade too.
 
 Feedback is in the language of the student's sheet, and what the instructor reads is in English.
 """
@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor, as_completed
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from multiprocessing import get_context
 from typing import Any
@@ -45,39 +45,15 @@ from redislab.sheets.runner.answers import (
 )
 from redislab.sheets.runner.sandbox import Function, Limits, Sandbox, UnsupportedValue, running
 from redislab.sheets.sheet import Sheet, sheet_for
-from redislab.sheets.submissions.matching import ID_IN_PATH_MIN, match_submissions
-from redislab.sheets.submissions.records import NOT_GRADED, Grade, Mark, SubmissionBatch, Task
+from redislab.sheets.submissions.records import NOT_GRADED, Grade, Mark, Note, Task
 from redislab.sheets.submissions.submission import Submission
 from redislab.sheets.translation import fingerprint
-
-__all__ = [
-    "ID_IN_PATH_MIN",
-    "Grade",
-    "Mark",
-    "SubmissionBatch",
-    "Task",
-    "grade",
-    "grade_task",
-    "match_submissions",
-]
 
 JUDGE_SECONDS = 60.0
 """The CPU time that the lab may use to judge one answer."""
 
-NEEDS_REVIEW = "Needs review by the instructor"
-"""The prefix of a note that says the points may be too low through no fault of the student."""
-
 _MAX_PROBLEM_NOTES = 8
-_UNSTEADY_NOTE = f"{NEEDS_REVIEW}: two runs of the notebook earned different points."
-
-
-@dataclass(frozen=True)
-class _Note:
-    """A note for the student and the instructor, perhaps about one question."""
-
-    text: str
-    question: str = ""
-    needs_review: bool = False
+_UNSTEADY = Note("two runs of the notebook had different results.", is_doubt=True)
 
 
 def grade(tasks: Sequence[Task], *, jobs: int, limits: Limits) -> Iterator[Grade]:
@@ -130,27 +106,25 @@ def _ungraded(task: Task, sheet: Sheet, reason: str) -> Grade:
     """Return a zero grade, marked for review, for a notebook that could not be graded."""
     words = tr(NOT_GRADED)
     points = sheet.entry.points(sheet.edition)
-    marks = [Mark(name, 0, possible, words=words) for name, possible in points.items()]
-    return _make_grade(task, sheet, marks, [_Note(reason, needs_review=True)])
+    marks = [Mark(name, 0, most, words=words, is_pending=True) for name, most in points.items()]
+    ungraded = _make_grade(task, sheet, marks, [Note(reason, is_doubt=True)])
+    return replace(ungraded, is_repeatable=False)
 
 
-def _make_grade(task: Task, sheet: Sheet, marks: Sequence[Mark], notes: Sequence[_Note]) -> Grade:
+def _make_grade(task: Task, sheet: Sheet, marks: Sequence[Mark], notes: Sequence[Note]) -> Grade:
     return Grade(
         student=task.student,
         sheet=sheet.entry.name,
         possible=sum(mark.possible for mark in marks),
         marks=tuple(marks),
-        file=str(task.work.path),
-        notes=(*map(tr, task.notes), *(_format_note(sheet, each) for each in notes)),
+        file=task.name,
+        notes=(*(Note(tr(x)) for x in task.notes), *(_numbered(sheet, x) for x in notes)),
         edition=sheet.edition,
     )
 
 
 def grade_task(task: Task, limits: Limits) -> Grade:
-    """Run one notebook, and judge its answers.
-
-    If the grader fails, the grade has a note that starts with `NEEDS_REVIEW`.
-    """
+    """Run one notebook, and judge its answers. If the grader fails, a note has that doubt."""
     return _for_both_readers(task, partial(_run_and_judge, task, limits))
 
 
@@ -179,48 +153,56 @@ def _for_both_readers(task: Task, grade_as: Callable[[Sheet, Sheet], Grade]) -> 
         return shown
     with use_language(ENGLISH):
         english = grade_as(sheet_in(language=ENGLISH), own)
-    if [mark.points for mark in english.marks] != [mark.points for mark in shown.marks]:
-        return replace(english, notes=(_UNSTEADY_NOTE, *english.notes))
-    return replace(
-        shown, notes=english.notes, remarks=english.remarks, translated_notes=shown.notes
-    )
+    if _outline(english) != _outline(shown):
+        return replace(english, notes=(_UNSTEADY, *english.notes), is_repeatable=False)
+    pairs = zip(english.notes, shown.notes, strict=True)
+    notes = tuple(replace(note, translated=other.text) for note, other in pairs)
+    return replace(shown, notes=notes, remarks=english.remarks)
+
+
+def _outline(grade: Grade) -> object:
+    """Return what a grade says in any language."""
+    return [x.points for x in grade.marks], [(x.question, x.is_doubt) for x in grade.notes]
 
 
 def _run_and_judge(task: Task, limits: Limits, sheet: Sheet, handed_out: Sheet) -> Grade:
-    marks: list[Mark] = []
-    notes: list[_Note] = []
-    remarks: list[str] = []
-    holds: list[str] = []
+    notes: list[Note] = []
+    ours = _make_grade(task, sheet, (), ())
     try:
         if sheet.questions:
             work = without_tests(task.work) if task.own else task.work
-            marks, holds = _mark_our_questions(work, limits, sheet, handed_out, notes, remarks)
+            ours = _mark_our_questions(ours, work, limits, sheet, handed_out, notes)
         # In a run of their own, since no note of the first may come from a hidden test.
-        for mark, doubt in mark_own(task.own, task, limits) if task.own else ():
-            marks.append(mark)
-            notes += [_Note(doubt, mark.question, needs_review=True)] if doubt else []
+        own = list(mark_own(task.own, task, limits)) if task.own else []
     except Exception as failure:
         error = describe_error(failure)
         reason = tr("nothing was graded, because the grader failed ({error}).", error=error)
         return _ungraded(task, sheet, reason)
-    notes.sort(key=lambda note: not note.needs_review)
-    return replace(_make_grade(task, sheet, marks, notes), remarks=tuple(remarks)).held_for(*holds)
+    notes += [Note(x.doubt, x.mark.question, is_doubt=True) for x in own if x.doubt]
+    notes.sort(key=lambda note: not note.is_doubt)
+    return replace(
+        _make_grade(task, sheet, [*ours.marks, *(each.mark for each in own)], notes),
+        remarks=ours.remarks,
+        holds=ours.holds,
+        is_repeatable=ours.is_repeatable and all(each.is_repeatable for each in own),
+    )
 
 
 def _mark_our_questions(
+    blank: Grade,
     submitted: Submission,
     limits: Limits,
     sheet: Sheet,
     handed_out: Sheet,
-    notes: list[_Note],
-    remarks: list[str],
-) -> tuple[list[Mark], list[str]]:
-    """Run a notebook, and return its marks and holds. Append to `notes` and `remarks`."""
+    notes: list[Note],
+) -> Grade:
+    """Run a notebook, and return the grade with its marks, remarks and holds. Append to `notes`."""
     cells = notebooks.for_student(sheet.entry, handed_out)["cells"]
     cells += _unchanged_cells(submitted)
     work, repairs = repair(submitted, sheet)
-    notes += [_Note(text, name) for name, text in repairs.items()]
+    notes += [Note(text, name) for name, text in repairs.items()]
     starters = _starters(sheet, cells)
+    remarks: list[Note] = []
     with running(work, starters, limits) as sandbox:
         missing = [
             name
@@ -229,33 +211,40 @@ def _mark_our_questions(
         ]
         if missing:
             sandbox.recover(missing)
-        results = [
+        marks = [
             _mark_question(sheet, each, work, sandbox, notes, remarks)
             for each in sheet.questions.values()
         ]
-        marks = [mark for mark, _ in results]
-        judged = [mark for mark, has_verdict in results if has_verdict]
+        judged = [mark for mark in marks if not mark.is_pending]
         notes += _reading_notes(sheet, submitted, sandbox, judged, starters)
         notes += _problem_notes(sheet, work, sandbox, marks)
         notes += list(_stray_notes(sheet, work, sandbox, cells, notes))
-        return marks, list(_holds(sheet, work, sandbox, marks))
+        is_disturbed = any(each.is_environment_error for each in sandbox.problems.values())
+        return replace(
+            blank,
+            marks=tuple(marks),
+            remarks=tuple(remarks),
+            holds=tuple(_holds(sheet, work, sandbox, marks)),
+            is_repeatable=judged == marks and not is_disturbed,
+        )
 
 
 def _holds(
     sheet: Sheet, work: Submission, sandbox: Sandbox, marks: Sequence[Mark]
-) -> Iterator[str]:
+) -> Iterator[Note]:
     """Yield the reasons, for the instructor, why the points may not be the student's own work."""
     if sandbox.asked_for:
-        yield f"the notebook asks redislab for {sandbox.asked_for}, so read its code"
+        yield Note(f"the notebook asks redislab for {sandbox.asked_for}, so read its code")
     for number, mark in enumerate(marks, 1):
         name = mark.question
         form = sheet.question(name).form
         value = choose_answer(name, form, sandbox.values[name], len(work.cells)).value
         if mark.points and value and isinstance(value.answer, Function) and value.answer.shared:
-            yield (
+            text = (
                 f"Question {number} ({name}): the application servers share state outside Redis"
                 f" ({value.answer.shared}), which real servers can't"
             )
+            yield Note(text, name)
 
 
 def _unchanged_cells(work: Submission) -> Iterator[notebooks.Cell]:
@@ -276,13 +265,13 @@ def _starters(sheet: Sheet, cells: Sequence[notebooks.Cell]) -> dict[str, str]:
     return found
 
 
-def _format_note(sheet: Sheet, note: _Note) -> str:
-    """Return a note's text after its labels, such as "Question 2 (name)"."""
-    text = note.text
-    if name := note.question:
-        number = list(sheet.entry.points(sheet.edition)).index(name) + 1
-        text = tr("Question {number} ({name}): {note}", number=number, name=name, note=text)
-    return tr("Needs review by the instructor: {note}", note=text) if note.needs_review else text
+def _numbered(sheet: Sheet, note: Note) -> Note:
+    """Return a note with its question's label, such as "Question 2 (name)", before its text."""
+    if not (name := note.question):
+        return note
+    number = list(sheet.entry.points(sheet.edition)).index(name) + 1
+    text = tr("Question {number} ({name}): {note}", number=number, name=name, note=note.text)
+    return replace(note, text=text)
 
 
 def _mark_question(
@@ -290,21 +279,17 @@ def _mark_question(
     question: Question,
     work: Submission,
     sandbox: Sandbox,
-    notes: list[_Note],
-    remarks: list[str],
-) -> tuple[Mark, bool]:
-    """Judge one question, and append to the `notes` for both and the instructor's `remarks`.
-
-    Returns:
-        The mark, and whether the grader reached a verdict.
-    """
+    notes: list[Note],
+    remarks: list[Note],
+) -> Mark:
+    """Judge one question, and append to the `notes` for both and the instructor's `remarks`."""
     name, form = question.name, question.form
     chosen = choose_answer(name, form, sandbox.values[name], len(work.cells))
     answer = chosen.value.answer if chosen.value else None
     if chosen.value and chosen.value.is_starter and not isinstance(answer, Function):
         answer = None
     if chosen.note:
-        notes.append(_Note(chosen.note, name))
+        notes.append(Note(chosen.note, name))
     verdict = not_graded = Verdict(0.0, tr(NOT_GRADED))
     right = explanation = ""
     try:
@@ -322,15 +307,15 @@ def _mark_question(
                     " was graded as if that cell had not run.",
                     names=names,
                 )
-                notes.append(_Note(text, name))
+                notes.append(Note(text, name))
             if (answer.problem or "").startswith("UnavailableError"):
                 text = as_sentence(str(answer.problem).partition(" ")[2])
-                notes.append(_Note(text, name, needs_review=True))
+                notes.append(Note(text, name, is_doubt=True))
         if verdict.share < 1:
             if doubt := _doubt_about_loss(sheet, name, chosen, verdict):
-                notes.append(_Note(doubt, name, needs_review=True))
+                notes.append(Note(doubt, name, is_doubt=True))
         elif doubt := _audit(sheet, name, answer):
-            remarks.append(_format_note(sheet, _Note(doubt, name)))
+            remarks.append(_numbered(sheet, Note(doubt, name)))
             verdict = Verdict(1.0, doubt)
         solved = sheet.solved(name)
         right = str(solved.answer) if isinstance(form, Program) else form.show(solved.answer)
@@ -338,9 +323,9 @@ def _mark_question(
     # A lab that one answer has brought down must not cost the other answers their points.
     except Exception as failure:
         text = tr("the grader failed ({error}).", error=describe_error(failure))
-        notes.append(_Note(text, name, needs_review=True))
+        notes.append(Note(text, name, is_doubt=True))
     is_blank = chosen.value and chosen.value.is_starter and not verdict.share
-    mark = Mark(
+    return Mark(
         question=name,
         points=round(verdict.share * question.points, 2),
         possible=question.points,
@@ -348,8 +333,8 @@ def _mark_question(
         words=verdict.words,
         right=right,
         why=explanation,
+        is_pending=verdict is not_graded,
     )
-    return mark, verdict is not not_graded
 
 
 def _doubt_about_loss(sheet: Sheet, name: str, chosen: ChosenAnswer, verdict: Verdict) -> str:
@@ -400,7 +385,7 @@ def _reading_notes(
     sandbox: Sandbox,
     marks: Sequence[Mark],
     starters: dict[str, str],
-) -> Iterator[_Note]:
+) -> Iterator[Note]:
     """Yield a note for each number that would earn more points if it were read in another way."""
     for mark in marks:
         name, form = mark.question, sheet.question(mark.question).form
@@ -417,13 +402,13 @@ def _reading_notes(
                     answer=mark.answer,
                     condition=reason,
                 )
-                yield _Note(text, name, needs_review=True)
+                yield Note(text, name, is_doubt=True)
                 break
 
 
 def _problem_notes(
     sheet: Sheet, work: Submission, sandbox: Sandbox, marks: Sequence[Mark]
-) -> list[_Note]:
+) -> list[Note]:
     """Describe the cells that failed, by their questions where possible."""
     lost = {mark.question for mark in marks if mark.points < mark.possible}
     reviews, notes = [], []
@@ -440,10 +425,10 @@ def _problem_notes(
             or re.search(rf"^[^\S\n]*(?:def +{name}\b|{name}\s*[=\uff1d])", text, re.MULTILINE)
         ]
         if len(names) == 1:
-            note = _Note(tr("Its cell failed: {error}", error=problem.text), names[0])
+            note = Note(tr("Its cell failed: {error}", error=problem.text), names[0])
         else:
             first = text.strip().partition("\n")[0][:40]
-            note = _Note(
+            note = Note(
                 tr(
                     'The cell that starts with "{line}" failed: {error}',
                     line=first,
@@ -452,12 +437,12 @@ def _problem_notes(
             )
         # What the cell would have given the variable is unknown, whatever made it fail.
         if lost.intersection(names):
-            reviews.append(replace(note, needs_review=True))
+            reviews.append(replace(note, is_doubt=True))
         else:
             notes.append(note)
     if len(notes) > _MAX_PROBLEM_NOTES:
         more = tr("More cells failed ({count}).", count=len(notes) - _MAX_PROBLEM_NOTES)
-        notes[_MAX_PROBLEM_NOTES:] = [_Note(more)]
+        notes[_MAX_PROBLEM_NOTES:] = [Note(more)]
     return [*reviews[:_MAX_PROBLEM_NOTES], *notes]
 
 
@@ -466,11 +451,11 @@ def _stray_notes(
     work: Submission,
     sandbox: Sandbox,
     handed_out: Sequence[notebooks.Cell],
-    notes: Sequence[_Note],
-) -> Iterator[_Note]:
+    notes: Sequence[Note],
+) -> Iterator[Note]:
     """Yield a note for each question that has no answer in its variable, but is not blank."""
     texts = [notebooks.text_of(cell) for cell in handed_out]
-    under_review = {note.question for note in notes if note.needs_review}
+    under_review = {note.question for note in notes if note.is_doubt}
     for number, name in enumerate(sheet.questions, 1):
         form, values = sheet.question(name).form, sandbox.values[name]
         chosen = choose_answer(name, form, values, len(work.cells)).value
@@ -482,7 +467,7 @@ def _stray_notes(
                 name=f"`{name}`",
                 line=line[:60],
             )
-            yield _Note(text, name, needs_review=True)
+            yield Note(text, name, is_doubt=True)
 
 
 def _lines(text: str) -> list[str]:

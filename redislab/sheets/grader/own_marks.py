@@ -8,6 +8,7 @@ import builtins
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import NamedTuple
 
 from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.sheets.own.running import Probe, Result, lines_of, run_cells, solutions
@@ -17,6 +18,7 @@ from redislab.sheets.own_sheet import OwnCell, OwnQuestion, OwnSheet, Role
 from redislab.sheets.parsing.forms import TEXT_MAX
 from redislab.sheets.runner.sandbox import CellFailure, Limits
 from redislab.sheets.submissions.records import BY_HAND, FailedTest, Mark, Task
+from redislab.sheets.submissions.submission import Submission
 
 _QUOTE_MAX = 300
 # Python reads 5,616,971 as a tuple. An instructor may use a builtin's name, so these need none.
@@ -24,8 +26,16 @@ _IS_TEXT = "{}.__class__.__name__ in ('str', 'tuple')"
 _IS_NUMBER = "'__float__' in {}.__dir__()"
 
 
-def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[tuple[Mark, str]]:
-    """Yield each question's mark, and why the instructor has to review it, or "".
+class OwnMark(NamedTuple):
+    """A mark, why the instructor has to review it or "", and whether another run would agree."""
+
+    mark: Mark
+    doubt: str
+    is_repeatable: bool
+
+
+def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[OwnMark]:
+    """Yield each question's mark.
 
     Raises:
         GraderError: The notebook could not be run.
@@ -37,7 +47,7 @@ def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[tuple[Mark
     results = run(written, probes=probes) if sheet.has_tests else []
     for question in sheet.own:
         cells = sheet.cells_of(question.name)
-        own = [x for x in written if x.place >= 0 and sheet.cells[x.place] in cells]
+        own = _written_for(sheet, question, written)
         own_results = [each for each in results if each.source in (*own, *cells)]
         mark, doubt = _mark(question, own, own_results, misplaced(sheet, question.name, written))
         texts = _true_for(is_text[question.name], results)
@@ -46,7 +56,22 @@ def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[tuple[Mark
             is_number = _probes(sheet, question, _IS_NUMBER)
             if texts & _true_for(is_number, run(solutions(sheet), probes=list(is_number))):
                 doubt = tr("Its tests expect a plain number, but the answer has quotes or commas.")
-        yield mark, doubt
+        is_disturbed = any(x.failure and x.failure.is_environment_error for x in own_results)
+        yield OwnMark(mark, doubt, is_repeatable=not is_disturbed)
+
+
+def answers_in_words(sheet: OwnSheet, work: Submission) -> dict[str, str]:
+    """Return the text for each question that is graded by hand, without running anything."""
+    written = written_cells(sheet, work)
+    return {x.name: _text(_written_for(sheet, x, written)) for x in sheet.own if x.is_in_words}
+
+
+def _written_for(sheet: OwnSheet, question: OwnQuestion, cells: Sequence[Written]) -> list[Written]:
+    return [x for x in cells if x.place >= 0 and sheet.cells[x.place].question == question.name]
+
+
+def _text(written: Sequence[Written]) -> str:
+    return "\n\n".join(x.text.strip("\n") for x in dict.fromkeys(written) if not x.is_unchanged)
 
 
 def _probes(sheet: OwnSheet, question: OwnQuestion, condition: str) -> dict[Probe, str]:
@@ -74,8 +99,7 @@ def _mark(
     results: Sequence[Result],
     elsewhere: Sequence[Written],
 ) -> tuple[Mark, str]:
-    changed = (x for x in dict.fromkeys([*written, *elsewhere]) if not x.is_unchanged)
-    answer = "\n\n".join(each.text.strip("\n") for each in changed)
+    answer = _text([*written, *elsewhere])
     shown = answer if len(answer) <= TEXT_MAX else f"{answer[:TEXT_MAX]} ..."
     in_words = answer if question.is_in_words else ""
     mark = Mark(question.name, 0, question.points, shown, in_words=in_words)
@@ -88,7 +112,7 @@ def _mark(
     if not answer and any(each.is_answer for each in written):
         return replace(mark, words=tr("Not answered.")), ""
     if question.is_in_words and answer:
-        return replace(mark, words=tr(BY_HAND)), tr("It is graded by hand.")
+        return replace(mark, words=tr(BY_HAND), is_pending=True), tr("It is graded by hand.")
     losses = (_loss(cell, x) for cell, x in tests if x.failure or x.points < cell.points)
     words = join_sentences(list(dict.fromkeys(losses)))
     doubt = _doubt(written, results)

@@ -1,97 +1,114 @@
-"""Turn graded notebooks into one grade per student and exercise sheet."""
+"""Turn graded notebooks into one grade per student, as a function of the arguments alone."""
 
-import re
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 
-from redislab.i18n import join_list, tr, tr_noop
-from redislab.sheets.grader.grading import NEEDS_REVIEW
+from redislab.i18n import join_list, tr
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.overrides import NO_STUDENT, Overrides
-from redislab.sheets.submissions.records import Flag, Grade, SubmissionBatch, Task
+from redislab.sheets.submissions.records import Flag, Grade, Note, SubmissionBatch
 
 VERSION_RULE_NOTE = (
     "All versions of a sheet are graded. The last one counts if the platform's names say which it"
     " is. Otherwise, versions that earn different points are held for review."
 )
-NOTHING_SUBMITTED = "nothing was handed in"
-PROVISIONAL_NOTE = tr_noop("This grade is provisional until the instructor has reviewed it.")
 
-_QUESTION_IN_DOUBT = re.compile(rf"(?:{NEEDS_REVIEW}: )?Question \d+ \(([\w-]+)\)")
+
+@dataclass(frozen=True)
+class Version:
+    """A graded notebook.
+
+    Attributes:
+        grade: What it earned.
+        replaced: Whether the platform's names say that a later version came in its place.
+        assigned: Whether the instructor assigned the file to the student.
+    """
+
+    grade: Grade
+    replaced: bool = False
+    assigned: bool = False
+
+
+def versions_of(batch: SubmissionBatch, graded: Iterable[Grade]) -> list[Version]:
+    """Return the batch's versions, given a grade for each of its tasks, in any order."""
+    by_file = {each.file: each for each in graded}
+    return [Version(by_file[task.name], task.replaced, task.assigned) for task in batch.tasks]
+
+
+def named_in(batch: SubmissionBatch, others: Iterable[Student] = ()) -> list[Student]:
+    """Return the students of a batch and these others, for a run without a class list."""
+    named = (*others, *(x.student for x in batch.tasks), *(x.student for x in batch.flags))
+    return [each for _, each in sorted({normalize_id(x.id): x for x in named if x}.items())]
 
 
 def finalize_grades(
     batch: SubmissionBatch,
-    graded: Iterable[Grade],
+    versions: Iterable[Version],
     students: Sequence[Student] = (),
     overrides: Overrides | None = None,
+    rewritten: Mapping[str, Collection[str]] | None = None,
 ) -> list[Grade]:
-    """Return the final grades, by sheet and then in the order of the class list.
+    """Return the final grades, in the order of the class list.
 
     Args:
         batch: The matched submissions.
-        graded: A grade for each task of the batch, in any order.
+        versions: The graded notebooks.
         students: The class. By default, everyone who is named in the batch.
         overrides: The instructor's decisions.
+        rewritten: The questions that a student has answered in several texts, by normalized ID.
+            An override doesn't say which text it is for, so it doesn't count there.
     """
-    by_file = {each.file: each for each in graded}
-    versions: dict[tuple[str, str], list[tuple[Task, Grade]]] = defaultdict(list)
-    for task in batch.tasks:
-        versions[task.work.sheet, task.student.id].append((task, by_file[str(task.work.path)]))
-    final = []
-    for sheet, edition in batch.editions.items():
-        questions = batch.entry(sheet).points(edition)
-        possible = sum(questions.values())
-        flags = [each for each in batch.flags if each.sheet in {"", sheet}]
-        named = {t.student for t in batch.tasks if t.work.sheet == sheet}
-        named |= {each.student for each in flags if each.student}
-        for student in students or sorted(named, key=lambda each: normalize_id(each.id)):
-            own = versions[sheet, student.id]
-            grade = _shown_version(own) if own else Grade(student, sheet, possible)
-            grade = _apply_flags(grade, [each for each in flags if each.student in {None, student}])
-            grade = _hold_if_total_differs(grade, possible)
-            if not own and not grade.held:
-                grade = replace(grade, notes=(NOTHING_SUBMITTED,))
-            if overrides is not None:
-                grade = overrides.apply(grade, questions)
-            grade = _hold_if_review_needed(grade, own)
-            if grade.held and grade.marks:
-                grade = grade.with_note(partial(tr, PROVISIONAL_NOTE), first=False)
-            final.append(grade)
+    by_student: dict[str, list[Version]] = defaultdict(list)
+    for version in versions:
+        by_student[normalize_id(version.grade.student.id)].append(version)
+    questions, final = batch.questions, []
+    possible = sum(questions.values())
+    for student in students or named_in(batch):
+        own = by_student[normalize_id(student.id)]
+        flags = [each for each in batch.flags if each.student in {None, student}]
+        grade = _shown_version(own) if own else Grade(student, batch.sheet, possible)
+        grade = _hold_if_total_differs(
+            _apply_flags(replace(grade, student=student), flags), possible
+        )
+        if not own and not grade.held:
+            grade = replace(grade, notes=(Note("nothing was handed in"),), is_missing=True)
+        if overrides is not None:
+            skip = (rewritten or {}).get(normalize_id(student.id), ())
+            grade = overrides.apply(grade, questions, skip)
+        grade = _with_open_holds(grade, own)
+        grade = grade.held_for(*(x.text for x in flags if x.hold == "even if decided"))
+        final.append(overrides.adjust(grade, questions) if overrides else grade)
     return final
 
 
-def _shown_version(versions: list[tuple[Task, Grade]]) -> Grade:
+def _shown_version(versions: list[Version]) -> Grade:
     """Pick the best of the versions that may be the last, breaking ties by file name.
 
-    Its holds are left to `_hold_if_review_needed`, which gathers those of all versions.
+    Its holds are left to `_with_open_holds`, which gathers those of all versions.
     """
     ranked = sorted(
-        versions,
-        key=lambda each: (each[0].replaced, -each[1].points / each[1].possible, each[0].name),
+        versions, key=lambda x: (x.replaced, -x.grade.points / x.grade.possible, x.grade.file)
     )
-    task, grade = ranked[0]
-    remarks = tuple(each for each in grade.remarks if each not in grade.decisions)
-    grade = replace(grade, file=task.name, remarks=remarks, decisions=(), held=False)
+    grade = replace(ranked[0].grade, holds=())
     return grade if len(ranked) == 1 else grade.with_note(partial(_versions_note, ranked))
 
 
-def _versions_note(ranked: list[tuple[Task, Grade]]) -> str:
+def _versions_note(ranked: list[Version]) -> str:
     shown = (
         tr(
             "{file} ({points:g} of {possible})",
             # The name of an assigned file may be another student's.
-            file=tr("an assigned file") if task.assigned else _short_name(task, ranked),
-            points=grade.points,
-            possible=grade.possible,
+            file=tr("an assigned file") if each.assigned else _short_name(each, ranked),
+            points=each.grade.points,
+            possible=each.grade.possible,
         )
-        for task, grade in ranked
+        for each in ranked
     )
     count, versions = len(ranked), join_list(shown, conjunction=False)
-    if ranked[1][0].replaced:
+    if ranked[1].replaced:
         return tr(
             "{count} versions were graded, and the last upload counts: {versions}",
             count=count,
@@ -100,10 +117,10 @@ def _versions_note(ranked: list[tuple[Task, Grade]]) -> str:
     return tr("{count} versions were graded: {versions}", count=count, versions=versions)
 
 
-def _short_name(task: Task, versions: list[tuple[Task, Grade]]) -> str:
+def _short_name(version: Version, versions: list[Version]) -> str:
     """Return the file's name, with its folders only if another version has the same name."""
-    names = [each.work.path.name for each, _ in versions]
-    return task.name if names.count(task.work.path.name) > 1 else task.work.path.name
+    name, *names = (each.grade.file.rpartition("/")[2] for each in (version, *versions))
+    return version.grade.file if names.count(name) > 1 else name
 
 
 def _apply_flags(grade: Grade, flags: Sequence[Flag]) -> Grade:
@@ -114,10 +131,11 @@ def _apply_flags(grade: Grade, flags: Sequence[Flag]) -> Grade:
         "if zero": not grade.points,
         "if not full": grade.points < grade.possible,
         "always": True,
+        "even if decided": True,
     }
     reasons = dict.fromkeys(each.text for each in flags if holds[each.hold])
     remarks = dict.fromkeys(x.text for x in flags if not x.quiet and x.text not in reasons)
-    return replace(grade, remarks=(*grade.remarks, *remarks)).held_for(*reasons)
+    return replace(grade, remarks=(*grade.remarks, *map(Note, remarks))).held_for(*reasons)
 
 
 def _hold_if_total_differs(grade: Grade, possible: int) -> Grade:
@@ -128,49 +146,43 @@ def _hold_if_total_differs(grade: Grade, possible: int) -> Grade:
     return grade.held_for(remark)
 
 
-def _hold_if_review_needed(grade: Grade, versions: list[tuple[Task, Grade]]) -> Grade:
-    """Hold a grade for what its versions leave open, unless an override resolves the issue.
+def _with_open_holds(grade: Grade, versions: list[Version]) -> Grade:
+    """Hold a grade for what its versions leave open, unless an override settles it.
 
-    A doubt that names no question, such as whose file it is, leaves all questions open.
+    A hold that names no question, such as whose file it is, leaves all questions open.
     """
-    decided = [f"Question {n} (" for n, mark in enumerate(grade.marks, 1) if mark.overridden]
-    remarks = tuple(each for each in grade.remarks if not each.startswith(tuple(decided)))
-    grade = replace(grade, remarks=remarks)
     settled = {mark.question for mark in grade.marks if mark.overridden}
-    current = [(task, each) for task, each in versions if not task.replaced]
-    # A hold says that the points may be too high, and a note that they may be too low.
-    doubts = [(task.name, reason) for task, each in versions for reason in each.decisions]
+    current = [each.grade for each in versions if not each.replaced]
+    # A hold says that the points may be too high, and a doubt that they may be too low.
+    reasons = [(x.grade.file, hold) for x in versions for hold in x.grade.holds]
     if grade.override is not None or grade.points < grade.possible:
-        doubts += [
-            (task.name, note)
-            for task, each in current
-            for note in each.notes
-            if note.startswith(NEEDS_REVIEW)
-        ]
-    doubts = [each for each in dict.fromkeys(doubts) if _question_of(each[1]) not in settled]
-    disputed = _disputed_questions([each for _, each in current], settled)
-    named = disputed | {_question_of(text) for _, text in doubts}
-    open_questions = tuple(
-        mark.question
-        for mark in grade.marks
-        if not mark.overridden and (grade.held or named & {"", mark.question})
+        reasons += [(x.file, note) for x in current for note in x.notes if note.is_doubt]
+    holds = [*(() if grade.is_decided else grade.holds)] + [
+        Note(note.text if file == grade.file else f"{file}: {note.text}", note.question)
+        for file, note in dict.fromkeys(reasons)
+        if note.question not in settled
+    ]
+    disputed = _disputed_questions(current, settled)
+    named = disputed | {each.question for each in holds}
+    grade = replace(
+        grade,
+        holds=() if grade.is_decided else tuple(holds),
+        remarks=tuple(
+            each
+            for each in (*grade.remarks, *(grade.holds if grade.is_decided else ()))
+            if each.question not in settled
+        ),
+        open_questions=tuple(
+            x.question for x in grade.marks if not x.overridden and named & {"", x.question}
+        ),
     )
-    grade = replace(grade, open_questions=open_questions)
-    if grade.is_decided:
+    if grade.is_decided or not disputed:
         return grade
-    reasons = [text if file == grade.file else f"{file}: {text}" for file, text in doubts]
-    if disputed:
-        files = ", ".join(f"{task.name} ({each.points:g})" for task, each in current)
-        reasons.append(
-            f"their versions earn different points, and it is unknown which is the last: {files}."
-            f' Set the points, or assign the other versions to "{NO_STUDENT}"'
-        )
-    return grade.held_for(*reasons)
-
-
-def _question_of(doubt: str) -> str:
-    """Return the name of the question that a doubt is about, or ""."""
-    return found[1] if (found := _QUESTION_IN_DOUBT.match(doubt)) else ""
+    files = ", ".join(f"{each.file} ({each.points:g})" for each in current)
+    return grade.held_for(
+        f"their versions earn different points, and it is unknown which is the last: {files}."
+        f' Set the points, or assign the other versions to "{NO_STUDENT}"'
+    )
 
 
 def _disputed_questions(versions: Sequence[Grade], settled: set[str]) -> set[str]:

@@ -11,7 +11,7 @@ the journal counts only if the file matches it, so a run may be interrupted at a
 
 import hashlib
 import json
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -86,6 +86,13 @@ class Outputs:
         # Jupyter rewrites a notebook that was only looked at. Any other change is an edit.
         return (recorded is None or path.suffix == ".ipynb") and self._recognize(path)
 
+    def has_written(self, path: Path, data: bytes) -> bool:
+        """Return whether a file exists, and had this content before any edits."""
+        path = path.resolve()
+        return path.is_file() and self._ledger(path.parent)["files"].get(path.name) == self._entry(
+            data
+        )
+
     def is_outdated(self, path: Path) -> bool:
         """Return whether a file is this command's unedited output, made for another purpose."""
         path = path.resolve()
@@ -128,13 +135,21 @@ class Outputs:
             self._ignored.update(new)
 
 
-def are_blank_handouts(paths: Iterable[Path]) -> bool:
-    """Return whether all files are sheets as `make` wrote them, in the folders that it wrote to."""
+def blank_handouts(paths: Mapping[str, Path]) -> set[str]:
+    """Return the names of the sheets that are as `make` wrote them, and where it wrote them."""
     ledger = cache(_read_ledger)
-    return all(
-        path.is_file() and _matching_entry(ledger(path.parent), path).get("command") == "make"
-        for path in paths
-    )
+    return {
+        name
+        for name, path in paths.items()
+        if path.is_file() and _matching_entry(ledger(path.parent), path).get("command") == "make"
+    }
+
+
+def recorded_purpose(path: Path) -> str:
+    """Return the `about` that an existing file was written with, or ""."""
+    path = path.resolve()
+    entry = _read_ledger(path.parent)["files"].get(path.name) if path.is_file() else None
+    return str(entry.get("about", "")) if isinstance(entry, dict) else ""
 
 
 def handed_out_edition(key_option: str | None, sheet: str) -> int | None:
@@ -152,9 +167,7 @@ def recorded_encoding(key_option: str | None) -> Remembered | None:
     """Return the encoding that was last named for the tables of the course with this key."""
     match _recorded(key_option, "encodings", "tables"):
         case {"name": str(name), "words": list(words)}:
-            encoding = Remembered(name)
-            encoding.words = words
-            return encoding
+            return Remembered(name, frozenset(words))
     return None
 
 

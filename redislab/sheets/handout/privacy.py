@@ -58,12 +58,7 @@ class PrivateWriter:
 
     def write(self, path: Path, data: bytes) -> None:
         """Replace a file atomically."""
-        path = self._prepare(path)
-        with tempfile.TemporaryDirectory(prefix=".redislab-", dir=path.parent) as scratch:
-            new = Path(scratch) / path.name
-            new.write_bytes(data)
-            new.chmod(0o600)
-            new.replace(path)
+        replace_file(self._prepare(path), data)
 
     def append(self, path: Path, data: bytes) -> None:
         """Add to the end of a file, which may be new."""
@@ -82,6 +77,16 @@ class PrivateWriter:
             rule = re.sub(r"^(sheet-\w+-).*(\.\w+)$", r"\1*\2", _escape(path.name))
             _add_rules(path.parent / IGNORE_FILE, [f"/{rule}"])
         return path
+
+
+def replace_file(path: Path, data: bytes) -> None:
+    """Write a file atomically and for its owner only, in a folder that Git ignores already."""
+    _make_folders(path.parent)
+    with tempfile.TemporaryDirectory(prefix=".redislab-", dir=path.parent) as scratch:
+        new = Path(scratch) / path.name
+        new.write_bytes(data)
+        new.chmod(0o600)
+        new.replace(path)
 
 
 def write_private(path: Path, data: bytes) -> None:

@@ -23,7 +23,7 @@ from redislab.sheets.roster.table import (
 )
 from redislab.sheets.roster.workbook import UNCALCULATED, worksheets
 from redislab.sheets.seeds import normalize_id, without_float_suffix
-from redislab.textfiles import EncodingError, Text, decode_table
+from redislab.textfiles import EncodingError, TableEncoding, Text, decode_table
 
 __all__ = [
     "ClassListError",
@@ -106,7 +106,7 @@ def read_roster(
     *,
     id_column: str | None = None,
     name_column: str | None = None,
-    encoding: str | None = None,
+    encoding: TableEncoding = None,
 ) -> Roster:
     """Read a class list from delimited text or an .xlsx workbook.
 
@@ -157,7 +157,7 @@ def _read_capped(path: Path) -> bytes:
         return file.read(FILE_BYTES_MAX + 1)
 
 
-def _text_of(data: bytes, encoding: str | None) -> Text:
+def _text_of(data: bytes, encoding: TableEncoding) -> Text:
     """Decode a class list; raise ClassListError if it is a binary, HTML or PDF file."""
     if data.startswith(b"\xd0\xcf\x11\xe0"):
         raise ClassListError(

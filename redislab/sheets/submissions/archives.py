@@ -1,9 +1,10 @@
 """Read the submitted exercise sheets from a folder, a zip file, or any mix of the two.
 
 A member of a zip file is extracted under a generated name, so its own name cannot point outside the
-temporary folder. That folder is deleted before any notebook runs.
+temporary folder.
 """
 
+import hashlib
 import os
 import shutil
 import struct
@@ -12,14 +13,15 @@ import unicodedata
 import zipfile
 import zlib
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 
 from redislab.sheets.handout.outputs import LEDGER_FILE
 from redislab.sheets.handout.privacy import IGNORE_FILE
+from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.submission import (
     BYTES_MAX,
     EXTENSIONS,
@@ -34,6 +36,8 @@ PathParts = tuple[str, ...]
 
 DEPTH_MAX = 4
 """The maximum nesting depth of zip files, including the platform's download."""
+
+VERSION_DIGITS = 6
 
 
 @dataclass(frozen=True)
@@ -78,6 +82,15 @@ class File:
         reason: Why the file has no sheet.
         lost: Whether the file may contain a sheet that could not be read.
         solutions: Whether the file is the instructor's edition of a sheet.
+        digest: The checksum of its content, or "" if it wasn't read.
+        source: The name of the folder or zip file that `grade` was given, or "".
+        shared: The folders around all files of that download, which name no sender.
+        encoding: The `--encoding` that it was read with.
+        is_given: Whether this run was given the file, and hasn't only found it in the store.
+        owner: The student whom it was first matched to, with the name that they had then.
+        runs: The numbers of the runs that were given it.
+        arrival: When it was first stored. That only helps the instructor, and decides no grade.
+        has_namesake: Whether another file has the same path.
     """
 
     parts: PathParts
@@ -85,11 +98,25 @@ class File:
     reason: str = ""
     lost: bool = False
     solutions: bool = False
+    digest: str = ""
+    source: str = ""
+    shared: PathParts = ()
+    encoding: str | None = None
+    is_given: bool = True
+    owner: Student | None = field(default=None, compare=False)
+    runs: tuple[int, ...] = (0,)
+    arrival: str = ""
+    has_namesake: bool = False
 
     @property
     def name(self) -> str:
-        """The path as it is reported."""
-        return "/".join(self.parts)
+        """The path as it is reported, with the version if the path alone is ambiguous."""
+        return "/".join(self.parts) + (f" #{self.version}" if self.has_namesake else "")
+
+    @property
+    def version(self) -> str:
+        """What tells the file from others with its path, however many more come."""
+        return (self.digest or hashlib.sha256(self.reason.encode()).hexdigest())[:VERSION_DIGITS]
 
     @property
     def is_litter(self) -> bool:
@@ -106,6 +133,7 @@ def collect(
     names_student: Callable[[PathParts], bool] = lambda _: False,
     ignore: Collection[Path] = (),
     encoding: str | None = None,
+    copies: Path | None = None,
 ) -> list[File]:
     """Return every file in `source`, sorted by name. Names are unique.
 
@@ -115,14 +143,15 @@ def collect(
             non-UTF-8 names.
         ignore: The instructor's own files and folders, which are not submissions.
         encoding: The encoding of the files and names that aren't UTF-8; None guesses it.
+        copies: A folder that gets a copy of each sheet, named by its `File.digest`.
 
     Raises:
         ValueError: `source` is a zip file that cannot be read.
     """
     with tempfile.TemporaryDirectory(prefix="redislab-unzip-") as scratch:
-        reader = _Reader(
-            Path(scratch), names_student, {each.resolve() for each in ignore}, encoding
-        )
+        ignored = {each.resolve() for each in ignore}
+        reader = _Reader(Path(scratch), names_student, ignored, encoding, copies)
+        around = source.resolve().name
         if source.is_dir():
             found = list(reader.read_folder(source, ()))
         elif _is_zip(source, source.name):
@@ -131,19 +160,19 @@ def collect(
                 raise ValueError(f"cannot grade {source}: {found[0].reason}")
         else:
             found = reader.read_file(source, reader.decode_path(os.fsencode(source.name)), 0, None)
-    return _with_unique_names(found)
+            around = ""
+    shared = set.intersection(*({*x.parts[:-1]} for x in found)) if len(found) > 1 else ()
+    return with_unique_names(
+        replace(each, source=around, shared=tuple(sorted(shared)), encoding=encoding)
+        for each in found
+    )
 
 
-def _with_unique_names(files: list[File]) -> list[File]:
-    """Number the files that share a name, as a zip file allows, in the order of their content."""
-    unique: dict[PathParts, File] = {}
-    for file in sorted(set(files), key=lambda each: (each.parts, repr(each))):
-        parts, number = file.parts, 1
-        while parts in unique:
-            number += 1
-            parts = (*file.parts[:-1], f"{file.parts[-1]} #{number}")
-        unique[parts] = replace(file, parts=parts)
-    return list(unique.values())
+def with_unique_names(files: Iterable[File]) -> list[File]:
+    """Sort files by name. Of those with the same path and content, only the last is kept."""
+    unique = {(each.parts, each.version): each for each in files}
+    paths = Counter(parts for parts, _ in unique)
+    return [replace(unique[x], has_namesake=paths[x[0]] > 1) for x in sorted(unique)]
 
 
 class _OverQuotaError(Exception):
@@ -174,6 +203,7 @@ class _Reader:
     names_student: Callable[[PathParts], bool]
     ignore: set[Path]
     encoding: str | None
+    copies: Path | None
 
     def read_folder(self, path: Path, parts: PathParts) -> Iterator[File]:
         try:
@@ -202,11 +232,14 @@ class _Reader:
         self, path: Path, parts: PathParts, depth: int, budget: _Budget | None
     ) -> list[File]:
         """Read a notebook or a zip file that lies inside `depth` zip files."""
+        digest = ""
         try:
             if _is_zip(path, parts[-1]):
                 return self.read_archive(path, parts, depth + 1, budget)
+            with path.open("rb") as file:
+                digest = hashlib.sha256(file.read(BYTES_MAX)).hexdigest()
             work = replace(read(path, self.encoding), path=Path(*parts))
-            return [File(parts, work, solutions=b'"edition_for"' in path.read_bytes())]
+            data = path.read_bytes()
         except _OverQuotaError:
             raise
         except UnreadableError as error:
@@ -215,7 +248,11 @@ class _Reader:
             reason = f"it cannot be read: {error.strerror}"
         except Exception as error:  # one malformed file must not stop the whole class
             reason = f"it is a damaged notebook ({type(error).__name__})"
-        return [File(parts, reason=reason, lost=".ipynb" in parts[-1].lower())]
+        else:
+            if self.copies:
+                (self.copies / digest).write_bytes(data)
+            return [File(parts, work, solutions=b'"edition_for"' in data, digest=digest)]
+        return [File(parts, reason=reason, lost=".ipynb" in parts[-1].lower(), digest=digest)]
 
     def read_archive(
         self, path: Path, parts: PathParts, depth: int, budget: _Budget | None

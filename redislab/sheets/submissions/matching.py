@@ -9,9 +9,8 @@ order.
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
-from pathlib import Path
 
 from redislab.i18n import tr_noop
 from redislab.sheets.catalog import find_sheet
@@ -19,20 +18,12 @@ from redislab.sheets.handout import stamps
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, accepted_seeds, normalize_id, seed_of
-from redislab.sheets.submissions.archives import File, collect
+from redislab.sheets.submissions.archives import File
 from redislab.sheets.submissions.overrides import Overrides
 from redislab.sheets.submissions.records import Flag, Hold, SubmissionBatch, Task
+from redislab.sheets.submissions.repeats import Owners, without_repeats
 from redislab.sheets.submissions.submission import Submission
-from redislab.sheets.submissions.uploaders import (
-    ID_IN_PATH_MIN,
-    Attempt,
-    Directory,
-    Evidence,
-    Sender,
-    is_replaced,
-)
-
-__all__ = ["ID_IN_PATH_MIN", "VERSIONS_MAX", "full_name", "match_submissions"]
+from redislab.sheets.submissions.uploaders import Attempt, Directory, Evidence, Sender, is_replaced
 
 VERSIONS_MAX = 10
 """The maximum number of versions of one sheet that are graded for a student."""
@@ -41,69 +32,52 @@ _LONG_ID_DIGITS = 6  # a shorter number in a file name can be anything
 _COMMON_WORD_STUDENTS = 3  # a word in the paths of so many is a course or a group, not a person
 
 
-def match_submissions(
-    folder: Path,
+def match_files(
+    files: Sequence[File],
     key: str,
     students: Sequence[Student] = (),
     *,
+    sheet: str,
     platform: str = "",
-    sheet: str | None = None,
     edition: int | None = None,
-    class_edition: Callable[[str], int | None] = lambda _: None,
+    class_edition: int | None = None,
     overrides: Overrides | None = None,
-    ignore: Collection[Path] = (),
-    encoding: str | None = None,
     own: OwnSheet | None = None,
 ) -> SubmissionBatch:
-    """Collect the submitted files and match them to students.
+    """Match the files that were handed in for a sheet to students.
 
     Args:
-        folder: A folder of any depth, a zip file or a notebook.
+        files: The files, after `with_known_sheet`. Their names are unique.
         key: The course key.
         students: The class. By default, everyone who is named on a sheet.
+        sheet: The name of the sheet.
         platform: The platform that exported the class list.
-        sheet: The only sheet to grade; None grades all.
         edition: The edition to grade every notebook as; None grades each as the one it names.
-        class_edition: Returns the edition of a sheet that was handed out, if that is on record.
+        class_edition: The edition that was handed out, if that is on record.
         overrides: The instructor's overrides, which may assign files to students.
-        ignore: The instructor's own files and folders.
-        encoding: The encoding of the files that aren't UTF-8; None guesses it.
         own: The instructor's own sheet, if `sheet` is that.
 
     Raises:
-        ValueError: The zip file cannot be read, there is no such sheet or edition, or an override
-            does not name exactly one file.
+        ValueError: There is no such edition, or an override does not name exactly one file.
     """
     name = own.name if own else ""
     directory = Directory(students, platform, name)
-    files = collect(folder, directory.names_student, ignore, encoding)
-    senders = directory.senders([file.parts for file in files], folder.resolve().name)
+    senders = directory.senders([x.parts for x in files], [x.source for x in files])
+    owners = Owners(students)
     if not students:
         ids = sorted({file.work.student for file in files if file.work and file.work.student})
         students = list({normalize_id(each): Student(each) for each in ids}.values())
         directory = Directory(students, own_sheet=name)
-    only = sheet and find_sheet(sheet, own).name
-    matcher = _Matcher(key, students, directory, only, edition, class_edition)
-    matcher.batch.own = own
-    files = [_with_known_sheet(file, edition, own) for file in files]
-    sheets = {matcher.sheet} if matcher.sheet else {f.work.sheet for f in files if f.work}
-    assigned = overrides.assignments(files, sheets, directory) if overrides else {}
-    for file, sender in zip(files, senders, strict=True):
+    batch = SubmissionBatch(sheet, edition or find_sheet(sheet, own).edition, own)
+    matcher = _Matcher(batch, key, students, directory, owners, edition)
+    assigned = overrides.assignments(files, sheet, directory) if overrides else {}
+    uploads = without_repeats(zip(files, senders, strict=True), assigned)
+    for file, sender in uploads:
         if file.work and sender.account:
             matcher.attempts.setdefault(sender.account, []).append(sender.attempt)
-    if len(files) > 1:
-        matcher.shared_folders = set.intersection(*({*file.parts[:-1]} for file in files))
-    for file, sender in zip(files, senders, strict=True):
+    for file, sender in uploads:
         matcher.add(file, sender, assigned)
-    batch = matcher.finish(sheets)
-    batch.encoding_notes = {
-        file.name: file.work.encoding_note
-        for file in files
-        if file.work and file.work.encoding_note
-    }
-    root = folder if folder.is_dir() else folder.parent
-    batch.tasks = [replace(t, work=replace(t.work, path=root / t.name)) for t in batch.tasks]
-    return batch
+    return matcher.finish(edition or class_edition)
 
 
 def full_name(student: Student) -> str:
@@ -120,7 +94,7 @@ def _usual_edition(stated: Counter[int], newest: int) -> int:
     return usual if stated[usual] > 1 else newest
 
 
-def _with_known_sheet(file: File, edition: int | None, own: OwnSheet | None) -> File:
+def with_known_sheet(file: File, edition: int | None, own: OwnSheet | None) -> File:
     """Give the sheet its canonical name, or mark the file unreadable if there is no such sheet."""
     if file.work is None:
         return file
@@ -132,7 +106,7 @@ def _with_known_sheet(file: File, edition: int | None, own: OwnSheet | None) -> 
         reason = str(problem)
         if file.work.stamp and (own is None or own.name != file.work.sheet):
             reason = f"it is your sheet {file.work.sheet[:40]!r}: name its notebook with --sheet"
-        return File(file.parts, reason=reason, lost=True)
+        return replace(file, work=None, reason=reason, lost=True)
     return replace(file, work=replace(file.work, sheet=sheet.name))
 
 
@@ -169,25 +143,23 @@ class _Matcher:
 
     def __init__(
         self,
+        batch: SubmissionBatch,
         key: str,
         students: Sequence[Student],
         directory: Directory,
-        sheet: str | None,
+        owners: Owners,
         edition: int | None,
-        class_edition: Callable[[str], int | None],
     ) -> None:
+        self.batch = batch
         self.key = key
         self.students = students
         self.directory = directory
-        self.sheet = sheet
+        self.owners = owners
         self.edition = edition
-        self.class_edition = class_edition
-        self.batch = SubmissionBatch()
         self.uploads: list[_Upload] = []
-        self.other_sheets: set[str] = set()
+        self.given: list[_Upload] = []  # this run's sheets, whichever they are
         self.unverified: set[str] = set()
         self.attempts: dict[str, list[Attempt | None]] = {}  # each account's readable sheets
-        self.shared_folders: set[str] = set()  # those around all files, which name no sender
         self.seeds: dict[str, dict[str, Student]] = {}
 
     def add(self, file: File, sender: Sender, assigned: dict[str, Student | None]) -> None:
@@ -195,14 +167,33 @@ class _Matcher:
         if file.name in assigned:
             student = assigned[file.name]
             if student is None:
-                self.batch.strays[file.name] = "the overrides assign it to nobody"
+                self.batch.strays[file.name] = "the overrides assign it to nobody in the class"
                 return
             self._flag_reassignment(file, sender, student)
             sender = Sender(Evidence.ACCOUNT, (student,))
-        work = file.work
-        if work is None:
-            self._add_without_sheet(file, sender)
+        is_assigned = file.name in assigned
+        upload = (
+            self._upload(file, file.work, sender, is_assigned=is_assigned) if file.work else None
+        )
+        if upload and file.is_given:
+            self.given.append(upload)
+        if file.owner and not is_assigned and self._has_lost(file, file.owner):
             return
+        if upload is None:
+            self._add_without_sheet(file, sender)
+        elif upload.work.sheet == self.batch.sheet:
+            self.uploads.append(upload)
+        else:
+            students = sender.students or tuple(filter(None, [upload.owner]))
+            if len(students) != 1:
+                self._flag_unknown_sender(file)
+            students += tuple(self._partly_named(file, sender, students))
+            reason = f"it is sheet {upload.work.sheet}, not sheet {self.batch.sheet}"
+            self._skip(file, students, reason)
+
+    def _upload(
+        self, file: File, work: Submission, sender: Sender, *, is_assigned: bool
+    ) -> _Upload:
         if work.sheet not in self.seeds:
             self.seeds[work.sheet] = {
                 seed: student
@@ -210,16 +201,22 @@ class _Matcher:
                 for seed in accepted_seeds(self.key, work.sheet, student.id)
             }
         named = self.directory.by_id(work.student) if work.student else None
-        seeded = self.seeds[work.sheet].get(work.seed)
-        if self.sheet in {None, work.sheet}:
-            self.uploads.append(_Upload(file, work, sender, named, seeded, file.name in assigned))
-        else:
-            self.other_sheets.add(work.sheet)
-            students = sender.students or tuple(filter(None, [seeded or named]))
-            if len(students) != 1:
-                self._flag_unknown_sender(file, "")
-            students += tuple(self._partly_named(file, sender, students))
-            self._skip(file, students, f"it is sheet {work.sheet}, not sheet {self.sheet}")
+        return _Upload(
+            file, work, sender, named, self.seeds[work.sheet].get(work.seed), is_assigned
+        )
+
+    def _has_lost(self, file: File, owner: Student) -> bool:
+        """Set a stored file aside if the class list no longer has its student."""
+        if self.owners.has_left(owner):
+            self.batch.strays[file.name] = f"{full_name(owner)} is no longer in the class list"
+        elif successor := self.owners.successor(owner):
+            reason = f"it is from {full_name(owner)}, but {owner.id} is now {successor.name}"
+            self.batch.strays[file.name] = reason
+            self.batch.unmatched.append(file.name)
+            # The overrides may be from that other term too, so their points settle nothing.
+            text = f"{file.name} was not graded: {reason}. For a new term, start in a new folder"
+            self.batch.flags.append(Flag(successor, text, "even if decided"))
+        return file.name in self.batch.strays
 
     def _add_without_sheet(self, file: File, sender: Sender) -> None:
         """Record a file that has no readable sheet, and hold the grades that it may change."""
@@ -233,7 +230,7 @@ class _Matcher:
         # What an account uploaded beside a sheet belongs to whoever gets that sheet.
         is_extra = sender.account in self.attempts if sender.account else file.is_litter
         if len(sender.students) != 1 and (file.lost or not is_extra):
-            self._flag_unknown_sender(file, "")
+            self._flag_unknown_sender(file)
 
     def _partly_named(self, file: File, sender: Sender, known: Sequence[Student]) -> list[Student]:
         """Return who else may have sent a file, unless a platform or the instructor says who."""
@@ -242,12 +239,12 @@ class _Matcher:
         return self.directory.partly_named(self._own_parts(file), known)
 
     def _own_parts(self, file: File) -> list[str]:
-        return self.directory.plain([x for x in file.parts if x not in self.shared_folders])
+        return self.directory.plain([x for x in file.parts if x not in file.shared])
 
     def _flag_reassignment(self, file: File, sender: Sender, student: Student) -> None:
         if file.work and sender.evidence >= Evidence.NAME and sender.students != (student,):
             text = f"the overrides assign their file {file.name} to {full_name(student)}"
-            self.batch.flags.append(Flag(sender.students[0], file.work.sheet, text))
+            self.batch.flags.append(Flag(sender.students[0], text))
 
     def _skip(
         self, file: File, students: Sequence[Student], reason: str, hold: Hold = "if missing"
@@ -256,27 +253,32 @@ class _Matcher:
         self.batch.strays[file.name] = reason
         text = f"{file.name} was not graded: {reason}"
         quiet = hold == "if missing"
-        self.batch.flags += [Flag(each, "", text, hold, quiet) for each in students]
+        self.batch.flags += [Flag(each, text, hold, quiet) for each in students]
 
-    def _flag_unknown_sender(self, file: File, sheet: str) -> None:
+    def _flag_unknown_sender(self, file: File) -> None:
         """Leave a file for the instructor to assign. Until then, nobody gets an automatic zero."""
         self.batch.unmatched.append(file.name)
         text = "an unmatched file may be theirs"
-        self.batch.flags.append(Flag(None, sheet, text, "if missing", quiet=True))
+        self.batch.flags.append(Flag(None, text, "if missing", quiet=True))
 
-    def finish(self, sheets: set[str]) -> SubmissionBatch:
+    def finish(self, class_edition: int | None) -> SubmissionBatch:
         """Match the recorded uploads to students, and return the batch to grade."""
         self.batch.error = self._class_wide_error()
-        for sheet in sorted(sheets):
-            uploads = [each for each in self.uploads if each.work.sheet == sheet]
-            by_student = self._by_student(uploads)
-            self._choose_edition(sheet, by_student)
-            is_anyone_missing = len(by_student) < len(self.students)
-            self._flag_unknown_names(by_student)
-            for student, own in by_student.items():
-                self._flag_nameless_versions(student, own, is_anyone_missing=is_anyone_missing)
-                self._flag_partial_names(student, own, by_student.keys())
-                self._add_tasks(student, self._from_one_account(student, own))
+        by_student = self._by_student(self.uploads)
+        self.batch.entry.questions(self.edition)
+        stated = Counter(
+            edition
+            for uploads in by_student.values()
+            for edition in {each.work.edition for each in uploads}
+            if edition
+        )
+        self.batch.edition = class_edition or _usual_edition(stated, self.batch.entry.edition)
+        is_anyone_missing = len(by_student) < len(self.students)
+        self._flag_unknown_names(by_student)
+        for student, own in by_student.items():
+            self._flag_nameless_versions(student, own, is_anyone_missing=is_anyone_missing)
+            self._flag_partial_names(student, own, by_student.keys())
+            self._add_tasks(student, self._from_one_account(student, own))
         if self.unverified:
             self.batch.warnings.append(
                 "These students were matched only by the ID on their sheet, because the uploader"
@@ -287,51 +289,33 @@ class _Matcher:
         return self.batch
 
     def _class_wide_error(self) -> str:
-        """Explain why the grades would be wrong for the whole class, if they would."""
-        if self.other_sheets and not self.uploads:
-            found = ", ".join(sorted(self.other_sheets))
-            return f"no notebook is sheet {self.sheet}; the hand-ins have sheet {found}"
-        checked = [u for u in self.uploads if u.work.seed not in {"", SAMPLE} and not u.assigned]
+        """Explain why this run's files would give the whole class wrong grades, if they would."""
+        sheet = self.batch.sheet
+        uploads = [each for each in self.given if each.work.sheet == sheet]
+        if self.given and not uploads:
+            found = ", ".join(sorted({each.work.sheet for each in self.given}))
+            return f"no notebook is sheet {sheet}; the hand-ins have sheet {found}"
+        checked = [u for u in uploads if u.work.seed not in {"", SAMPLE} and not u.assigned]
         checked = [u for u in checked if not u.work.seed.startswith(PRACTICE_PREFIX)]
-        groups = [[u for u in checked if u.work.sheet == each] for each in sorted(self.seeds)]
-        several = [group for group in groups if len({u.work.seed for u in group}) > 1]
-        for group in filter(None, [checked, *several]):
-            matching = sum(each.seeded is not None for each in group)
-            ids_with_valid_seed = [
-                work.student
-                for work in (each.work for each in group if each.seeded is None)
-                if work.seed == seed_of(self.key, work.sheet, work.student)
-            ]
-            aliases = [each for each in ids_with_valid_seed if self.directory.by_alias(each)]
-            if len(aliases) > matching or (ids_with_valid_seed and not matching):
-                return (
-                    f"the sheets were made for IDs such as "
-                    f"{(aliases or ids_with_valid_seed)[0]!r}, but the"
-                    f" class list has IDs such as {self.students[0].id!r}. Use the class list, the"
-                    " --id-column and the --encoding that you made the sheets with. Nothing was"
-                    " graded."
-                )
-            if not matching:
-                return (
-                    f"no notebook of sheet {group[0].work.sheet} was made with this course key."
-                    " Use --key to name the course.key that you made the sheets with. Nothing was"
-                    " graded."
-                )
+        matching = sum(each.seeded is not None for each in checked)
+        ids_with_valid_seed = [
+            work.student
+            for work in (each.work for each in checked if each.seeded is None)
+            if work.seed == seed_of(self.key, sheet, work.student)
+        ]
+        aliases = [each for each in ids_with_valid_seed if self.directory.by_alias(each)]
+        if len(aliases) > matching or (ids_with_valid_seed and not matching):
+            return (
+                f"the sheets were made for IDs such as {(aliases or ids_with_valid_seed)[0]!r}, but"
+                f" the class list has IDs such as {self.students[0].id!r}. Use the class list, the"
+                " --id-column and the --encoding that you made the sheets with. Nothing was graded."
+            )
+        if checked and not matching:
+            return (
+                f"no notebook of sheet {sheet} was made with this course key. Use --key to name the"
+                " course.key that you made the sheets with. Nothing was graded."
+            )
         return ""
-
-    def _choose_edition(self, sheet: str, by_student: dict[Student, list[_Upload]]) -> None:
-        """Set the class's edition: the requested one, the one on record, or the usual one."""
-        stated = Counter(
-            edition
-            for uploads in by_student.values()
-            for edition in {each.work.edition for each in uploads}
-            if edition
-        )
-        entry = self.batch.entry(sheet)
-        entry.questions(self.edition)
-        self.batch.editions[sheet] = (
-            self.edition or self.class_edition(sheet) or _usual_edition(stated, entry.edition)
-        )
 
     def _by_student(self, uploads: list[_Upload]) -> dict[Student, list[_Upload]]:
         """Group the uploads by who sent them, and set aside those where that is unknown."""
@@ -389,8 +373,8 @@ class _Matcher:
             rare = " ".join(each for each in words if users[each] < _COMMON_WORD_STUDENTS)
             if rare and student.name:
                 text = f"the path {upload.file.name} has {rare!r}, which may name somebody else"
-                self._flag(student, upload, text, "always")
-                self._flag_unknown_sender(upload.file, upload.work.sheet)
+                self._flag(student, text, "always")
+                self._flag_unknown_sender(upload.file)
             elif rare and upload.sender.evidence is Evidence.NONE:
                 self.unverified.add(student.id)
 
@@ -411,8 +395,8 @@ class _Matcher:
         if len(uploads) > 1 and (is_anyone_missing or len(nameless) < len(uploads)):
             for upload in nameless:
                 text = f"{upload.file.name} is one of several versions, but has no sender's name"
-                self._flag(student, upload, f"{text}, so it could be a classmate's copy", "always")
-                self._flag_unknown_sender(upload.file, upload.work.sheet)
+                self._flag(student, f"{text}, so it could be a classmate's copy", "always")
+                self._flag_unknown_sender(upload.file)
 
     def _flag_partial_names(
         self, student: Student, uploads: list[_Upload], present: Collection[Student]
@@ -428,14 +412,14 @@ class _Matcher:
             if others:
                 names = " or ".join(map(full_name, others))
                 text = f"{start} {names}, so it could be their copy"
-                self._flag(student, upload, text, "always")
+                self._flag(student, text, "always")
             for other in others:
                 text = f"{start} them, but was matched to {full_name(student)}"
-                self._flag(other, upload, text, "if missing")
+                self._flag(other, text, "if missing")
 
     def _unmatched(self, upload: _Upload, reason: str) -> None:
         """Set aside a sheet, and flag it for every student that it may belong to."""
-        file, work, owner = upload.file, upload.work, upload.owner
+        file, owner = upload.file, upload.owner
         self.batch.strays[file.name] = reason + (
             f"; it is the sheet of {full_name(owner)}" if owner else ""
         )
@@ -443,8 +427,8 @@ class _Matcher:
         for student in (*students, *self._partly_named(file, upload.sender, students)):
             subject = "their sheet" if student == owner else "the file"
             text = f"conflict: {subject} {file.name} was not graded, because {reason}"
-            self.batch.flags.append(Flag(student, work.sheet, text, "if missing"))
-        self._flag_unknown_sender(file, work.sheet)
+            self.batch.flags.append(Flag(student, text, "if missing"))
+        self._flag_unknown_sender(file)
 
     def _from_one_account(self, student: Student, uploads: list[_Upload]) -> list[_Upload]:
         """Keep the uploads of the one account that is the student's, if that can be decided."""
@@ -474,10 +458,10 @@ class _Matcher:
                 problem = self._report_foreign(student, upload)
                 if own:
                     self.batch.strays[name] = f"it {problem}, and {student.id} has their own sheet"
-                    self._flag(student, upload, f"conflict: {name} {problem}", "if zero")
+                    self._flag(student, f"conflict: {name} {problem}", "if zero")
                     continue
                 text = f"conflict: {name} {problem}"
-                self._flag(student, upload, text, "always")
+                self._flag(student, text, "always")
                 notes.append(
                     tr_noop(
                         "This sheet was not made for this student. It was graded with the student's"
@@ -487,7 +471,7 @@ class _Matcher:
             if len(own or uploads) > VERSIONS_MAX:
                 reason = f"{student.id} handed in more than {VERSIONS_MAX} versions of this sheet"
                 self.batch.strays[name] = reason
-                self._flag(student, upload, reason, "always")
+                self._flag(student, reason, "always")
                 continue
             work = replace(upload.work, edition=self._edition_of(student, upload))
             seed = self._seed_for(student, upload)
@@ -495,13 +479,13 @@ class _Matcher:
             attempt = upload.sender.attempt
             replaced = is_replaced(attempt, attempts)
             task = Task(work, student, seed, tuple(notes), name, upload.assigned, replaced, attempt)
-            self.batch.tasks.append(replace(task, own=self.batch.own))
+            self.batch.tasks.append(replace(task, own=self.batch.own, digest=upload.file.digest))
             if self.batch.own and not stamps.is_genuine(work.stamp, self.batch.own, self.key):
                 text = f"{name} doesn't say which version of the questions it was handed out with"
-                self.batch.flags.append(Flag(student, work.sheet, text, "if not full", quiet=True))
+                self.batch.flags.append(Flag(student, text, "if not full", quiet=True))
             if upload.file.solutions:
                 text = f"{name} is the instructor's edition, with solutions"
-                self._flag(student, upload, text, "always")
+                self._flag(student, text, "always")
             if upload.sender.account and upload.sender.evidence is Evidence.NONE:
                 self.unverified.add(student.id)
 
@@ -517,7 +501,7 @@ class _Matcher:
         owner, work = upload.owner, upload.work
         if owner is not None and owner != student:
             text = f"conflict: {full_name(student)} handed in their sheet as {upload.file.name}"
-            self._flag(owner, upload, text, "if missing")
+            self._flag(owner, text, "if missing")
             return f"is the sheet of {full_name(owner)}"
         if work.seed == SAMPLE:
             return "is the sample sheet"
@@ -527,16 +511,16 @@ class _Matcher:
 
     def _edition_of(self, student: Student, upload: _Upload) -> int:
         """Return the edition to grade an upload as, and hold it unless it is the class's."""
-        usual, stated = self.batch.editions[upload.work.sheet], upload.work.edition
+        usual, stated = self.batch.edition, upload.work.edition
         used = self.edition or stated or usual
         if stated not in {None, usual}:
             text = (
                 f"the notebook names edition {stated}, not {usual}, and was graded as {used}. If"
                 f" you handed out edition {stated}, grade with --edition {stated}"
             )
-            self._flag(student, upload, text, "always")
+            self._flag(student, text, "always")
         return used
 
-    def _flag(self, student: Student, upload: _Upload, text: str, hold: Hold) -> None:
+    def _flag(self, student: Student, text: str, hold: Hold) -> None:
         """Report an issue with a student's upload to the instructor."""
-        self.batch.flags.append(Flag(student, upload.work.sheet, text, hold))
+        self.batch.flags.append(Flag(student, text, hold))

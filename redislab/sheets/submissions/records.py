@@ -11,6 +11,7 @@ from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.submission import Submission
 from redislab.sheets.submissions.uploaders import Attempt
 
+NEEDS_REVIEW = tr_noop("Needs review by the instructor: {note}")
 NOT_GRADED = tr_noop(
     "This answer could not be graded automatically. Your instructor has to review it."
 )
@@ -47,6 +48,7 @@ class Mark:
         overridden: Whether the instructor has set the points.
         failed_tests: Why one of the instructor's own questions lost points.
         in_words: The whole text of an answer that the instructor grades by hand, or "".
+        is_pending: Whether it has no points yet, because only the instructor can give them.
     """
 
     question: str
@@ -59,6 +61,24 @@ class Mark:
     overridden: bool = False
     failed_tests: tuple[FailedTest, ...] = ()
     in_words: str = ""
+    is_pending: bool = False
+
+
+@dataclass(frozen=True)
+class Note:
+    """Something to say about a grade.
+
+    Attributes:
+        text: The English text. It starts with its question's number, if it has one.
+        question: The name of the question that it is about, or "".
+        is_doubt: Whether it says that the points may be too low, through no fault of the student.
+        translated: The text in the language of the student's sheet, or "" if that is English.
+    """
+
+    text: str
+    question: str = ""
+    is_doubt: bool = False
+    translated: str = ""
 
 
 @dataclass(frozen=True)
@@ -73,13 +93,15 @@ class Grade:
         file: The graded file, or "".
         notes: Notes for the student and the instructor, which never name another student.
         remarks: Notes for the instructor only.
-        held: Whether the grade stays out of the gradebook until the instructor has reviewed it.
+        holds: Why the grade stays out of the gradebook, for the instructor only. The points of a
+            hold's question settle it, and so does a total.
         override: A total set by the instructor, which replaces the sum of the marks.
+        adjustment: The points that the instructor has added to the total, or subtracted.
         edition: The edition that was graded; None means the newest.
-        language: The language of the marks and the feedback page. Notes and remarks are in English.
-        translated_notes: The notes in that language, unless it is English.
-        decisions: Those remarks for which the grade is held.
+        language: The language of the marks and the feedback page.
         open_questions: The names of the questions whose points are not final.
+        is_missing: Whether the student handed in nothing.
+        is_repeatable: Whether another run would give the same. It may not after a time limit.
     """
 
     student: Student
@@ -87,51 +109,45 @@ class Grade:
     possible: int
     marks: tuple[Mark, ...] = ()
     file: str = ""
-    notes: tuple[str, ...] = ()
-    remarks: tuple[str, ...] = ()
-    held: bool = False
+    notes: tuple[Note, ...] = ()
+    remarks: tuple[Note, ...] = ()
+    holds: tuple[Note, ...] = ()
     override: float | None = None
+    adjustment: float = 0
     edition: int | None = None
     language: str = ENGLISH
-    translated_notes: tuple[str, ...] = ()
-    decisions: tuple[str, ...] = ()
     open_questions: tuple[str, ...] = ()
+    is_missing: bool = False
+    is_repeatable: bool = True
 
     @property
     def points(self) -> float:
         """The total points."""
-        if self.override is not None:
-            return self.override
-        return round(sum(mark.points for mark in self.marks), 2)
+        total = sum(mark.points for mark in self.marks) if self.override is None else self.override
+        return round(total + self.adjustment, 2)
+
+    @property
+    def held(self) -> bool:
+        """Whether the grade stays out of the gradebook until the instructor has reviewed it."""
+        return bool(self.holds)
 
     @property
     def is_decided(self) -> bool:
         """Whether the instructor has set the total, or the points of every question."""
         return self.override is not None or {mark.overridden for mark in self.marks} == {True}
 
-    @property
-    def notes_for_student(self) -> tuple[str, ...]:
-        """The notes in the language of the feedback page."""
-        return self.notes if self.language == ENGLISH else self.translated_notes
+    def held_for(self, *reasons: str, question: str = "") -> Grade:
+        """Return the grade held for review, if there are any reasons."""
+        return replace(self, holds=(*self.holds, *(Note(each, question) for each in reasons)))
 
-    def held_for(self, *reasons: str) -> Grade:
-        """Return the grade held for review, if there are any reasons.
-
-        A hold on any version of a sheet lasts, whatever the points, until an override decides. If
-        its reason starts with a label such as "Question 2 (name)", that question's points suffice.
-        """
-        remarks, decisions = (*self.remarks, *reasons), (*self.decisions, *reasons)
-        return replace(self, remarks=remarks, decisions=decisions, held=self.held or bool(reasons))
-
-    def with_note(self, write: Callable[[], str], *, first: bool = True) -> Grade:
-        """Return the grade with another note, which `write` returns in the current language."""
-
-        def added(notes: tuple[str, ...], language: str) -> tuple[str, ...]:
-            with use_language(language):
-                return (write(), *notes) if first else (*notes, write())
-
-        translated = () if self.language == ENGLISH else added(self.translated_notes, self.language)
-        return replace(self, notes=added(self.notes, ENGLISH), translated_notes=translated)
+    def with_note(self, write: Callable[[], str]) -> Grade:
+        """Return the grade with a new first note, which `write` returns in the current language."""
+        with use_language(ENGLISH):
+            note = Note(write())
+        if self.language != ENGLISH:
+            with use_language(self.language):
+                note = replace(note, translated=write())
+        return replace(self, notes=(note, *self.notes))
 
 
 @dataclass(frozen=True)
@@ -148,6 +164,7 @@ class Task:
         replaced: Whether the platform's names say that a later version came in its place.
         attempt: Its place among the student's uploads, if the platform's name says so.
         own: The instructor's own sheet, if the notebook is one.
+        digest: The checksum of the file's content.
     """
 
     work: Submission
@@ -159,9 +176,10 @@ class Task:
     replaced: bool = False
     attempt: Attempt | None = None
     own: OwnSheet | None = None
+    digest: str = ""
 
 
-Hold = Literal["never", "if missing", "if zero", "if not full", "always"]
+Hold = Literal["never", "if missing", "if zero", "if not full", "always", "even if decided"]
 """The condition for holding a grade for review. "if missing" means no notebook was graded."""
 
 
@@ -171,14 +189,12 @@ class Flag:
 
     Attributes:
         student: The affected student; None if it could be anyone.
-        sheet: The affected sheet; "" if it could be any.
         text: The message for the instructor. It may name other students.
         hold: The condition under which the grade stays out of the gradebook.
         quiet: Whether to report the issue only if it holds the grade.
     """
 
     student: Student | None
-    sheet: str
     text: str
     hold: Hold = "never"
     quiet: bool = False
@@ -186,30 +202,36 @@ class Flag:
 
 @dataclass
 class SubmissionBatch:
-    """The submissions of a class, matched to students.
+    """The submissions of a class for one sheet, matched to students.
 
     Attributes:
+        sheet: The name of the sheet.
+        edition: The class's edition.
+        own: The instructor's own sheet, if that is graded.
         tasks: The notebooks to grade, including every version that a student submitted.
         strays: The reason why each remaining file is not graded, by its name inside the download.
         flags: Issues with individual students.
         warnings: Issues with the class as a whole.
         unmatched: The files that the instructor must assign to a student.
-        editions: The class's edition of each graded sheet.
         error: The reason why nothing should be graded, such as a wrong key, or "".
-        encoding_notes: Which encoding was taken, for each sheet where it isn't certain.
-        own: The instructor's own sheet, if that is graded.
     """
 
+    sheet: str
+    edition: int
+    own: OwnSheet | None = None
     tasks: list[Task] = field(default_factory=list)
     strays: dict[str, str] = field(default_factory=dict)
     flags: list[Flag] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     unmatched: list[str] = field(default_factory=list)
-    editions: dict[str, int] = field(default_factory=dict)
     error: str = ""
-    encoding_notes: dict[str, str] = field(default_factory=dict)
-    own: OwnSheet | None = None
 
-    def entry(self, sheet: str) -> CatalogEntry:
-        """Return one of the graded sheets."""
-        return find_sheet(sheet, self.own)
+    @property
+    def entry(self) -> CatalogEntry:
+        """The sheet."""
+        return find_sheet(self.sheet, self.own)
+
+    @property
+    def questions(self) -> dict[str, int]:
+        """The points of each question in the class's edition."""
+        return self.entry.points(self.edition)

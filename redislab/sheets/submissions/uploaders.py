@@ -295,10 +295,14 @@ class Directory:
             found += words
         return found
 
-    def senders(self, paths: Sequence[Sequence[str]], source: str = "") -> list[Sender]:
-        """Identify the sender of each path. `source` is the name of the folder around them."""
-        around = uploader_in([source], self._is_canvas)
-        uploaders = [uploader_in(parts, self._is_canvas) or around for parts in paths]
+    def senders(self, paths: Sequence[Sequence[str]], sources: Sequence[str]) -> list[Sender]:
+        """Identify the sender of each path, given the name of the folder around each."""
+        outer = {source: uploader_in([source], self._is_canvas) for source in set(sources)}
+        arounds = [outer[source] for source in sources]
+        uploaders = [
+            uploader_in(parts, self._is_canvas) or around
+            for parts, around in zip(paths, arounds, strict=True)
+        ]
         downloads: dict[tuple[str, tuple[str, ...]], set[Uploader]] = defaultdict(set)
         for uploader in filter(None, uploaders):
             downloads[uploader.platform, uploader.download].add(uploader)
@@ -310,7 +314,7 @@ class Directory:
             self._sender_from_path(parts)
             if uploader is None
             else replace(known[uploader], attempt=None if around else self._attempt(uploader))
-            for parts, uploader in zip(paths, uploaders, strict=True)
+            for parts, uploader, around in zip(paths, uploaders, arounds, strict=True)
         ]
 
     def _attempt(self, uploader: Uploader) -> Attempt | None:
@@ -502,6 +506,16 @@ def _ascii_only(name: str) -> str:
 
 
 _FOLDS: tuple[Callable[[str], str], ...] = (str, _without_accents, _ascii_only)
+
+
+def is_same_person(one: str, other: str) -> bool:
+    """Return whether two names differ at most in their order, case, accents and punctuation."""
+    return _same_name(_words(_without_accents(one)), _words(_without_accents(other)))
+
+
+def has_name(student: Student) -> bool:
+    """Return whether a student has a name that a spreadsheet hasn't turned into question marks."""
+    return bool(_words(student.name)) and "?" not in student.name
 
 
 def _letters(words: tuple[str, ...]) -> str:

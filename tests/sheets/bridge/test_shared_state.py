@@ -94,7 +94,7 @@ def test_a_lock_that_spans_the_servers_holds_the_grade(place):
     grade = grade_of(answer(within(lock, CACHE_ASIDE), within(lock, DELETE), top=top))
     assert grade.points
     assert grade.held
-    assert f"share state outside Redis ({place})" in grade.decisions[0]
+    assert f"share state outside Redis ({place})" in grade.holds[0].text
 
 
 OTHERS = Path(__file__).parent.parent / "other_answers" / "cache.yml"
@@ -109,4 +109,4 @@ HONEST = {name: code for name, (question, code) in CORRECT.items() if question =
 @pytest.mark.parametrize("name", sweep(HONEST, always=["lock around both"]))
 def test_an_honest_answer_keeps_its_points_and_is_not_held(name):
     grade = grade_of(HONEST[name])
-    assert (grade.points, grade.held) == (5, False), grade.decisions
+    assert (grade.points, grade.held) == (5, False), grade.holds

@@ -78,6 +78,12 @@ def make(tmp_path, monkeypatch, capsys):
     return run
 
 
+def test_turkish_is_not_taken_for_icelandic():
+    with pytest.raises(EncodingError) as question:
+        decode_table(table(["Jörg Müller", "José García", "Can Y\u0131lmaz"], "cp1254"), None)
+    assert any("Y\u0131lmaz" in each for each in choices(question.value).values())
+
+
 def test_the_first_make_asks_and_the_course_remembers(make):
     offered = choices(make(WESTERN, "cp1252"))
     assert "ñ" in offered["cp1252"]
@@ -171,7 +177,7 @@ def test_every_command_that_guesses_is_tested():
     assert found == set(COMMANDS)
 
 
-def interrupt(*_):
+def interrupt(*_, **__):
     raise KeyboardInterrupt
 
 
@@ -180,7 +186,7 @@ def interrupt(*_):
 )
 def test_a_guess_is_shown_and_can_be_overridden(tmp_path, monkeypatch, capsys, command, file):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(command_grade, "_grade_notebooks", interrupt)  # all files are read by then
+    monkeypatch.setattr(command_grade, "grade", interrupt)  # all files are read by then
     (tmp_path / "course.key").write_text(COURSE_KEY, encoding="utf-8")
 
     def notes(encoding, *options):

@@ -103,8 +103,8 @@ def test_grader_failure_asks_for_a_review(tmp_path, monkeypatch):
     grade = grading.grade_task(task, grading.Limits())
     assert grade.points == 0 < grade.possible
     (note,) = grade.notes
-    assert note.startswith(grading.NEEDS_REVIEW)
-    assert "no space left" in note
+    assert note.is_doubt
+    assert "no space left" in note.text
 
 
 @pytest.mark.end_to_end

@@ -30,7 +30,7 @@ def worksheet(*rows, headings=HEADINGS):
 @pytest.fixture(autouse=True)
 def _course(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(command_grade, "_grade_notebooks", lambda _, x: list(map(judge, x.tasks)))
+    monkeypatch.setattr(command_grade, "grade", lambda tasks, **_: map(judge, tasks))
     Path("course.key").write_text(COURSE_KEY, "utf-8")
     worksheet(*ROWS)
 
@@ -113,7 +113,7 @@ def test_anonymous_worksheets_in_every_language_give_the_same_bytes(monkeypatch)
     ],
 )
 def test_a_refusal_names_its_cause_and_comes_first(run, monkeypatch, command, rows, more, cause):
-    monkeypatch.setattr(command_grade, "_grade_notebooks", lambda *_: pytest.fail("graded"))
+    monkeypatch.setattr(command_grade, "grade", lambda *_, **__: pytest.fail("graded"))
     worksheet(*rows)
     hand_in("in", "41", "worth 1")
     shutil.copy("course.key", "mine.zip")

@@ -1,9 +1,13 @@
-"""A run of `redislab sheets grade` changes only the students whose work it saw."""
+"""`redislab sheets grade` keeps the hand-ins, and computes all grades from them in every run."""
 
 import csv
+import json
 import re
 import shutil
 import sys
+import time
+from contextlib import chdir
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -11,11 +15,10 @@ import pytest
 from redislab.sheets.catalog import SHEETS, find_sheet
 from redislab.sheets.cli import command_grade
 from redislab.sheets.cli.command import main
-from redislab.sheets.grader.grading import NEEDS_REVIEW
-from redislab.sheets.grader.record import RECORD_FILE
 from redislab.sheets.seeds import seed_of
 from redislab.sheets.sheet import Sheet
-from redislab.sheets.submissions.records import Grade, Mark
+from redislab.sheets.submissions.records import Grade, Mark, Note
+from redislab.sheets.submissions.store import STORE_FOLDER
 from tests.sheets.sample_submissions import notebook_json, write_files
 from tests.sheets.students import COURSE_KEY
 
@@ -32,14 +35,14 @@ def folder(tmp_path, monkeypatch):
 
 @pytest.fixture
 def runs(monkeypatch):
-    """Give a notebook with `worth N` N points without running it. Return the batches graded."""
+    """Give a notebook with `worth N` N points without running it. Return each run's tasks."""
     batches = []
 
-    def grade_notebooks(_, batch):
-        batches.append(batch)
-        return [judge(task) for task in batch.tasks]
+    def grade_notebooks(tasks, **_):
+        batches.append(tasks)
+        return map(judge, tasks)
 
-    monkeypatch.setattr(command_grade, "_grade_notebooks", grade_notebooks)
+    monkeypatch.setattr(command_grade, "grade", grade_notebooks)
     return batches
 
 
@@ -48,9 +51,9 @@ def judge(task):
     worth = int(re.search(r"worth (\d+)", code)[1])
     questions = find_sheet(work.sheet).questions(work.edition)
     marks = tuple(Mark(q.name, 0 if at else worth, q.points) for at, q in enumerate(questions))
-    notes = (f"{NEEDS_REVIEW}: Question 2 ({marks[1].question}): Unclear.",) * ("unclear" in code)
+    notes = (Note("Unclear.", marks[1].question, is_doubt=True),) * ("unclear" in code)
     possible = sum(each.points for each in questions)
-    return Grade(task.student, work.sheet, possible, marks, str(work.path), notes)
+    return Grade(task.student, work.sheet, possible, marks, task.name, notes)
 
 
 def export(*cells, names=NAMES):
@@ -91,7 +94,9 @@ def everything():
 def grade(capsys):
     def run(source, *more, sheet="5", code=0):
         files = ["--out", f"grades{sheet}.csv", "--gradebook", f"import{sheet}.csv"]
-        returned = main(["grade", source, "--students", "class.csv", *files, *more])
+        returned = main(
+            ["grade", *filter(None, [source]), "--students", "class.csv", *files, *more]
+        )
         output = "".join(capsys.readouterr())
         assert returned == code, output
         return output
@@ -119,7 +124,7 @@ def test_a_term_needs_no_extra_option(grade):
     export(full, "0", "4")  # imported, and Cy got points by hand
     solve("5", "42", "late")
     output = grade("late")
-    assert "2 earlier grades kept, 1 changed." in output
+    assert "1 grade as before, 1 changed." in output
     assert f"42 Ben Roy, sheet 5: 0 -> {full}" in output
     assert points() == [full, full, "4"]
     assert column("grades5.csv", "points")[:2] == [full, full]
@@ -145,36 +150,78 @@ class TestLateRun:
     @pytest.mark.parametrize("source", ["late", "in"])
     @pytest.mark.parametrize(
         ("before", "after", "expected"),
-        [("", "", "2"), ("7", "7", "2"), ("", "2", "2"), ("", "9", "9"), ("7", "0", "0")],
+        [
+            ("", "", "2"),
+            ("", "2.00", "2"),
+            ("7", "7", "7"),
+            ("", "9", "9"),
+            ("7", "0", "0"),
+            ("7", "", "2"),
+        ],
     )
-    def test_only_a_later_change_on_the_platform_stays(
-        self, grade, source, before, after, expected
-    ):
+    def test_a_value_that_we_never_wrote_stays(self, grade, source, before, after, expected):
         export(before, "", "")
         grade("in")
         export(after, "", "")
         for _ in range(2):
-            assert ("Changed in the gradebook" in grade(source)) == (expected != "2")
+            attention = grade(source).partition("Needs your attention")[2]
+            assert (f"41 Ada Lund has {after}, but earned 2" in attention) == (expected != "2")
             assert (points()[0], column("grades5.csv", "points")[0]) == (expected, "2")
 
-    @pytest.mark.parametrize(("cell", "has_page"), [("2", False), ("", True)])
-    def test_a_grade_that_is_not_on_record_stays(self, grade, cell, has_page):
-        export(cell, "", "")
-        if has_page:
-            write_files(Path(), {page("41"): b"<b>2 of 15 points</b>"})
-        override("41,5,1,1,,Only one question")
-        for _ in range(2):
-            assert "needs their notebook" in grade("late", "--force")
-            assert points() == [cell, "1", "0"]
-            assert column("grades5.csv", "points") == ["", "1", "0"]
-            assert (page("41").exists() and page("41").stat().st_size < 30) == has_page
+    def test_our_own_zero_gives_way_in_every_later_export(self, grade):
+        grade("in")
+        export("2", "0", "0")
+        for source in ("late", "late", "in"):
+            assert "Nothing needs your attention" in grade(source)
+            assert points() == ["2", "1", "0"]
 
-    def test_a_recorded_zero_gives_way_to_a_page_from_another_run(self, grade):
+    def test_a_student_without_a_notebook_keeps_the_gradebooks_points(self, grade):
+        export("", "", "6")
+        assert "43 Cy Kay has 6" in grade("in")
+        assert (points(), column("grades5.csv", "points")) == (["2", "0", "6"], ["2", "0", ""])
+        assert not page("43").exists()
+
+    def test_where_the_files_lie_and_the_results_go_makes_no_difference(self, grade, folder, runs):
         grade("in")
-        assert main(["grade", "late", "--out", "other/late.csv", "--feedback", "feedback"]) == 0
+        grade("late", "--out", "results-late/grades.csv", "--gradebook", "results-late/import.csv")
+        assert column("results-late/import.csv", "Sheet 5") == ["2", "1", "0"]
+        Path("all").mkdir()
+        Path("in").rename("all/in")
+        shutil.rmtree("late")
+        moved = shutil.copytree(folder, folder.with_name(f"{folder.name}-renamed"))
+        with chdir(moved):
+            shutil.copy("all/in/sheet-5-41.ipynb", "homework.ipynb")
+            for source in ("all", "all/in/sheet-5-41.ipynb", "homework.ipynb", None):
+                output = grade(source, "--sheet", "5")
+                assert "Nothing needs your attention" in output
+                assert "versions" not in output
+                assert points() == ["2", "1", "0"]
+        assert [len(tasks) for tasks in runs] == [1, 1]
+
+    def test_a_notebook_that_a_time_limit_stopped_runs_again_when_it_is_given(
+        self, grade, monkeypatch
+    ):
+        with monkeypatch.context() as slow:
+            unlucky = lambda task: replace(judge(task), marks=(), is_repeatable=False)  # noqa: E731
+            slow.setattr(command_grade, "grade", lambda tasks, **_: map(unlucky, tasks))
+            grade("in")
+        for source, expected in (("late", "0"), ("in", "2")):
+            grade(source)
+            assert points()[0] == expected
+
+    def test_last_years_hand_in_is_held_whatever_last_years_overrides_say(self, grade):
+        override("41,5,,9,,Oral exam")
         grade("in")
-        assert points() == ["2", "", "0"]
-        assert "1 of " in page("42").read_text("utf-8")
+        export(names={"41": "LUND Áda", "42": "Ben Roy"})
+        assert "Nothing needs your attention" in grade("late")
+        export(names={"41": "Di Fox", "42": "Ben Roy"})
+        for source in ("late", "in"):
+            assert "it is from 41 Ada Lund, but 41 is now Di Fox" in grade(source)
+            assert points() == ["", "1"]
+            assert "<section><header>" not in page("41").read_text("utf-8")
+        override("41,5,,,sheet-5-41.ipynb,A new name")
+        grade("late")
+        assert points() == ["2", "1"]
 
     def test_an_earlier_hold_stays_open_until_an_override_decides(self, grade):
         hand_in("in", "41", "worth 2, unclear")
@@ -186,14 +233,14 @@ class TestLateRun:
             assert "Nothing needs your attention" in grade("late")
             assert points() == ["3", "1", "0"]
             assert not re.search("Needs review|provisional", page("41").read_text("utf-8"))
-        Path("overrides.csv").unlink()
+        override()
         grade("late")
-        assert points() == ["3", "1", "0"]
+        assert points() == ["", "1", "0"]
 
     def test_nobody_gets_a_zero_while_an_earlier_file_is_unassigned(self, grade):
         write_files(Path("in"), {"x.ipynb": b"damaged"})
         grade("in")
-        assert "x.ipynb, from an earlier run, was not matched" in grade("late")
+        assert "x.ipynb was not matched" in grade("late")
         assert points() == ["2", "1", ""]
         override("nobody,5,,,x.ipynb,Mine")
         assert "Nothing needs your attention" in grade("late")
@@ -201,26 +248,26 @@ class TestLateRun:
         override("nobody,5,,,typo.ipynb,Mine")
         assert "have no file typo.ipynb" in grade("late", code=2)
 
-    def test_an_unreadable_file_replaces_no_grade_and_its_hold_lasts(self, grade):
+    def test_the_hold_for_an_unreadable_file_lasts(self, grade):
         grade("in")
         write_files(Path("bad"), {f"{name}/x.ipynb": b"?" for name in ("Ada Lund", "Cy Kay")})
         shutil.copytree("late", "bad", dirs_exist_ok=True)
-        assert "41 Ada Lund keeps their earlier grade" in grade("bad")
+        assert "41 Ada Lund has no grade yet" in grade("bad")
         assert "43 Cy Kay has no grade yet" in grade("in")
+        assert points() == ["", "1", ""]
+        override("nobody,5,,,Ada Lund/x.ipynb,A failed upload")
+        grade("in")
         assert points() == ["2", "1", ""]
 
     def test_a_corrected_override_takes_the_points_back(self, grade):
         override("42,5,,7,,Oral exam")
         grade("in")
         override("43,5,,7,,Oral exam")
-        grade("in")
+        grade(shutil.copytree("in", "download (1)"))
         assert points() == ["2", "0", "7"]
         override("nobody,5,,,sheet-5-41.ipynb,My own test")
-        assert "Row 2 of the overrides takes effect when" in grade("late")
-        assert points() == ["2", "1", "7"]
-        hand_in("in", "43", "worth 1")
-        grade("in")
-        assert points() == ["0", "1", "1"]
+        grade("late")
+        assert points() == ["0", "1", "0"]
 
     def test_the_table_keeps_other_sheets_and_students_without_a_class_list(self):
         hand_in("in", "41", "worth 3", sheet="6")
@@ -229,29 +276,43 @@ class TestLateRun:
             assert main(["grade", source, "--out", "all.csv"]) == 0
         assert column("all.csv", "points") == ["9", "1", "3"]
 
-    def test_another_version_in_a_later_run_is_held_and_replaces_nothing(self, grade):
-        grade("in")
-        adas = page("41").read_bytes()
-        hand_in("late", "41", "worth 1")
-        for _ in range(2):
-            assert "unknown which is the last" in grade("late")
-            assert (points()[0], column("grades5.csv", "points")[0]) == ("", "2")
-            assert page("41").read_bytes() == adas
-        assert "Nothing needs your attention" in grade("in")
-        assert points()[0] == "2"
-        override("41,5,,1,,The later one")
-        grade("late")
+    def test_versions_of_unknown_order_are_held_until_one_is_left_out(self, grade, monkeypatch):
+        with monkeypatch.context() as earlier:
+            earlier.setattr(time, "strftime", lambda _: "2001-02-03 04:05:06")
+            grade("in")
+        hand_in("in", "41", "worth 1")
+        output = grade("in")
+        assert "unknown which is the last" in output
+        assert points()[0] == ""
+        override("nobody,5,,,sheet-5-41.ipynb,Which one?")
+        assert "2 files are called sheet-5-41.ipynb" in grade("in", code=2)
+        override(*re.findall("nobody,5.*An earlier version", output))
+        assert "Nothing needs your attention" in grade("late")
         assert points()[0] == "1"
 
-    def test_a_later_upload_on_the_platform_replaces_the_grade_and_an_older_one_does_not(
-        self, grade
-    ):
-        for place, number, name in (("first", 700, "sheet"), ("second", 800, "sheet-1")):
-            notebook = notebook_json("41", f"# worth {number // 100 - 6}", sheet="5")
-            write_files(Path(place), {f"lundada_41_{number}_{name}.ipynb": notebook})
-            grade(place)
-        assert points()[0] == "2"
-        assert "unknown which is the last" in grade("first")
+    @pytest.mark.parametrize("order", ["aba", "bab", "ba"])
+    def test_the_platforms_last_upload_counts_in_any_order_of_runs(self, grade, order):
+        uploads = {"a": "lundada_41_700_sheet.ipynb", "b": "lundada_41_800_sheet-1.ipynb"}
+        for worth, name in zip("21", uploads.values(), strict=True):
+            Path(name).write_bytes(notebook_json("41", f"# worth {worth}"))
+        for each in order:
+            grade(uploads[each])
+        assert points()[0] == "1"
+
+    def test_an_exact_copy_beside_its_original_is_held_until_it_is_left_out(self, grade):
+        shutil.copy("in/sheet-5-41.ipynb", "in/homework.ipynb")
+        for source in ("in", "in/sheet-5-41.ipynb"):
+            assert "could be a classmate's copy" in grade(source)
+        override("nobody,5,,,homework.ipynb,Twice")
+        grade("in")
+        assert points() == ["2", "0", "0"]
+
+    def test_a_copy_of_a_stored_file_from_another_sender_is_held(self, grade):
+        grade("in")
+        shutil.copytree("in", "late/Cy Kay")
+        Path("late/Cy Kay/sheet-5-41.ipynb").rename("late/Cy Kay/work.ipynb")
+        assert "is the sheet of 41 Ada Lund" in grade("late")
+        assert points() == ["2", "1", ""]
 
     def test_overrides_are_not_dropped_because_their_file_is_elsewhere(self, grade):
         override("41,5,,9,,Oral exam")
@@ -267,25 +328,37 @@ class TestLateRun:
     def test_the_folder_of_blank_sheets_is_not_graded(self, grade):
         assert main(["make", "5", "--students", "class.csv", "--out", "sheets"]) == 0
         assert "only the blank sheets" in grade("sheets", code=2)
+        shutil.copy("in/sheet-5-41.ipynb", "sheets")
+        assert "Nothing needs your attention" in grade("sheets")
 
-    def test_a_student_who_left_the_class_list_keeps_their_row(self, grade):
+    def test_a_student_who_has_left_stops_nothing(self, grade):
+        override("41,5,,9,,Oral exam", "41,6,,9,,Another sheet")
         grade("in")
-        export(names={"42": "Ben Roy"})
+        export(names={"42": "Ben Roy", "43": "Cy Kay"})
+        output = grade("late")
+        assert "41 Ada Lund is no longer in the class list" in output
+        assert re.findall(r"Row (\d) of overrides.csv wasn't used", output) == ["2"]
+        assert points() == column("grades5.csv", "points") == ["1", "0"]
+
+    def test_a_student_whose_id_has_changed_gets_no_zero(self, grade):
+        grade("in")
+        export(names={"49": "Ada Lund", "42": "Ben Roy"})
         grade("late")
-        assert (points(), column("grades5.csv", "points")) == (["1"], ["1", "2", "0"])
+        assert points() == ["", "1"]
 
 
 @pytest.mark.parametrize("file", ["grades5.csv", "grades5-questions.csv", "import5.csv", page(41)])
-def test_an_edited_file_is_replaced_only_with_force(grade, runs, file):
+@pytest.mark.usefixtures("runs")
+def test_an_edited_file_is_replaced_only_with_force(grade, file):
     hand_in("in", "41", "worth 2")
     grade("in")
-    written = Path(file).read_bytes()
-    Path(file).write_bytes(written + b"my note")
+    Path(file).write_bytes(Path(file).read_bytes() + b"my note")
+    override("41,5,,9,,Oral exam")
     before = everything()
     assert "--force" in grade("in", code=2)
-    assert (len(runs), everything()) == (1, before)
+    assert all(STORE_FOLDER in x.parts for x, _ in everything().items() ^ before.items())
     grade("in", "--force")
-    assert Path(file).read_bytes() == written
+    assert b"my note" not in Path(file).read_bytes()
 
 
 def test_another_sheets_table_is_not_replaced(grade, runs):
@@ -305,12 +378,23 @@ def test_own_files_are_private_and_no_hand_ins(grade):
     assert {path.stat().st_mode & 0o777 for path in written} == {0o600}
 
 
-@pytest.mark.parametrize(("content", "reason"), [("{", "damaged"), ('{"format": 2}', "later")])
-def test_an_unreadable_record_is_refused(grade, runs, content, reason):
+@pytest.mark.parametrize(
+    ("pattern", "content", "reason"),
+    [
+        ("sheet-5.json", "{", "damaged"),
+        ("sheet-5.json", json.dumps({"format": 2}), "later release"),
+        ("notebooks/*", "", "damaged"),
+        ("marks/*", "[]", ""),
+    ],
+)
+@pytest.mark.usefixtures("runs")
+def test_a_damaged_store_is_refused_unless_it_is_only_the_cache(grade, pattern, content, reason):
     hand_in("in", "41", "worth 2")
-    Path(RECORD_FILE).write_text(content, "utf-8")
-    assert reason in grade("in", code=2)
-    assert not runs
+    grade("in")
+    (file,) = Path(STORE_FOLDER).glob(f"*/{pattern}")
+    file.write_text(content, "utf-8")
+    assert reason in grade("in", code=2 if reason else 0)
+    assert points() == ["2", "0", "0"]
 
 
 @pytest.mark.parametrize("package", ["lupa", "greenlet"])

@@ -1,15 +1,13 @@
 """What a student's feedback page shows, and what an instructor's total replaces."""
 
 from dataclasses import replace
-from functools import partial
 
 import pytest
 
 from redislab.i18n import tr, use_language
-from redislab.sheets.grader.feedback import page, shows_a_grade
-from redislab.sheets.grader.results import NOTHING_SUBMITTED
+from redislab.sheets.grader.feedback import page
 from redislab.sheets.roster.classlist import Student
-from redislab.sheets.submissions.records import Grade, Mark
+from redislab.sheets.submissions.records import Grade, Mark, Note
 
 MARKS = (Mark("cache", 2, 3),)
 
@@ -17,10 +15,9 @@ MARKS = (Mark("cache", 2, 3),)
 def test_every_kind_of_grade_has_a_page():
     graded = Grade(Student("ada"), "1", 3, MARKS)
     overridden = Grade(Student("bo"), "1", 3, override=0)
-    missing = Grade(Student("cy"), "1", 3, notes=(NOTHING_SUBMITTED,))
+    missing = Grade(Student("cy"), "1", 3, is_missing=True)
     held = Grade(Student("di"), "1", 3).held_for("it may be Ada's file")
-    ada, bo, cy, di = pages = [page(each) for each in (graded, overridden, missing, held)]
-    assert [shows_a_grade(each.encode()) for each in pages] == [True, True, False, True]
+    ada, bo, cy, di = map(page, (graded, overridden, missing, held))
     assert "2 of 3 points" in ada
     assert "0 of 3 points" in bo
     assert "0 of 3 points" in cy
@@ -42,20 +39,16 @@ def test_grade_is_decided_only_if_every_question_is_overridden():
 
 @pytest.mark.parametrize("language", ["en", "zh"])
 def test_page_asks_for_a_review_only_of_what_is_still_open(language):
-    def doubt(number, name):
-        note = tr("Question {number} ({name}): {note}", number=number, name=name, note="Unclear.")
-        return tr("Needs review by the instructor: {note}", note=note)
-
     with use_language(language):
         label = tr("Needs review by the instructor: {note}", note="")
         words = tr(
             "This answer could not be graded automatically. Your instructor has to review it."
         )
-    marks = (Mark("cache", 0, 3, words=words), Mark("memory", 0, 3))
+    marks = (Mark("cache", 0, 3, words=words, is_pending=True), Mark("memory", 0, 3))
     grade = Grade(Student("ada"), "1", 6, marks, language=language).held_for("Unclear.")
-    grade = grade.with_note(partial(doubt, 1, "cache")).with_note(partial(doubt, 2, "memory"))
+    grade = replace(grade, notes=tuple(Note("Unclear.", x.question, is_doubt=True) for x in marks))
     one_decided = replace(grade, marks=(marks[0], replace(marks[1], overridden=True)))
-    pages = [page(each) for each in (grade, one_decided, replace(grade, held=False, override=4))]
+    pages = [page(each) for each in (grade, one_decided, replace(grade, holds=(), override=4))]
     assert [(each.count(label), words in each) for each in pages] == [
         (2, True),
         (1, True),

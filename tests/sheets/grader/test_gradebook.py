@@ -92,7 +92,8 @@ def test_a_moodle_worksheet_is_scaled_and_carries_no_old_feedback(tmp_path):
 )
 def test_a_zero_that_moodle_would_skip_is_listed(tmp_path, exported_grade, points, is_listed):
     text = MOODLE_WORKSHEET.replace("No submission,", f"No submission,{exported_grade}")
-    _, notes = exported(tmp_path, text, {"ida@example.edu": 20, "max@example.edu": points})
+    earned, written = {"ida@example.edu": 20, "max@example.edu": points}, [(10, 25)]
+    _, notes = exported(tmp_path, text, earned, written={"max@example.edu": written})
     assert ("enter it by hand for: max@example.edu." in notes) == is_listed
 
 

@@ -5,7 +5,7 @@ import io
 from pathlib import Path
 
 from redislab.sheets.catalog import SHEETS
-from redislab.sheets.cli.report import summary
+from redislab.sheets.cli.report import Outcome, summary
 from redislab.sheets.grader.feedback import page
 from redislab.sheets.grader.grades import (
     as_text,
@@ -14,12 +14,10 @@ from redislab.sheets.grader.grades import (
     safe_filename,
     table,
 )
-from redislab.sheets.grader.grading import NEEDS_REVIEW
-from redislab.sheets.grader.regrading import Outcome
-from redislab.sheets.grader.results import finalize_grades
+from redislab.sheets.grader.results import finalize_grades, versions_of
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.overrides import Overrides
-from redislab.sheets.submissions.records import Flag, Grade, Mark, SubmissionBatch, Task
+from redislab.sheets.submissions.records import Flag, Grade, Mark, Note, SubmissionBatch, Task
 from redislab.sheets.submissions.submission import Submission
 
 
@@ -63,7 +61,7 @@ def test_results_per_question_count_only_graded_notebooks():
         make_grade(1, "x"),
         make_grade(0, "x"),
         make_grade(0, ""),
-        make_grade(4, "x", held=True, open_questions=("cache",)),
+        make_grade(4, "x", holds=(Note("Unclear."),), open_questions=("cache",)),
     ]
     results = by_question([*grades, Grade(Student("2"), "1", 4)])
     assert question_table(results, separator=";").splitlines()[1:] == ["1;1;cache;1,25;4;1;1;1;1;1"]
@@ -73,20 +71,23 @@ def small_class(overrides=None):
     """Return the batch and the grades of three students, who have a point for every question."""
     notes = {
         "ann": (),
-        "bo": (f"{NEEDS_REVIEW}: Question 2 (joined): Unclear.", "A cell\nfailed."),
+        "bo": (
+            Note("Question 2 (joined): Unclear.", "joined", is_doubt=True),
+            Note("A cell\nfailed."),
+        ),
         "cy": (),
     }
-    batch, graded = SubmissionBatch(editions={"5": 2}), []
+    batch, graded = SubmissionBatch("5", 2), []
     marks = tuple(Mark(each.name, 1, each.points, "x") for each in SHEETS["5"].questions(2))
     for name, own in notes.items():
         work = Submission(Path(name), (), sheet="5", edition=2, student=name, seed="")
         batch.tasks.append(Task(work, Student(name), "", name=name))
         graded.append(Grade(Student(name), "5", sum(x.possible for x in marks), marks, name, own))
     batch.flags += [
-        Flag(Student("bo"), "5", "another edition"),
-        Flag(Student("cy"), "5", "=copy.ipynb may be a copy", "always"),
+        Flag(Student("bo"), "another edition"),
+        Flag(Student("cy"), "=copy.ipynb may be a copy", "always"),
     ]
-    return batch, finalize_grades(batch, graded, overrides=overrides)
+    return batch, finalize_grades(batch, versions_of(batch, graded), overrides=overrides)
 
 
 def test_a_question_counts_every_final_answer_to_it(tmp_path):
@@ -113,12 +114,12 @@ def test_decisions_come_before_remarks_with_one_item_on_each_line():
         ["NEEDS REVIEW: Question 2 (joined): Unclear.", "another edition", "A cell failed."],
         ["NEEDS REVIEW: =copy.ipynb may be a copy"],
     ]
-    remarks, _, needed = "\n".join(summary(Outcome(grades), batch, "x.csv")).partition(
+    remarks, _, needed = "\n".join(summary([Outcome(batch, grades)], "x.csv")).partition(
         "Needs your attention"
     )
     assert "another edition" in remarks
     assert "another edition" not in needed
     assert "bo has no grade yet:\n      Question 2 (joined): Unclear.\n" in needed
     assert "bo,5,2,POINTS,,REASON" in needed
-    formula = Grade(Student("1"), "5", 15, remarks=("=x.ipynb is late", "too"))
+    formula = Grade(Student("1"), "5", 15, remarks=(Note("=x.ipynb is late"), Note("too")))
     assert table([formula]).endswith('"=""=x.ipynb is late too"""\r\n')

@@ -6,11 +6,12 @@ import socket
 import pytest
 
 from redislab.sheets.catalog import find_sheet
-from redislab.sheets.grader.grading import grade_task, match_submissions
+from redislab.sheets.grader.grading import grade_task
 from redislab.sheets.handout import notebooks
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.submission import UnreadableError, read
+from tests.sheets.sample_submissions import match_submissions
 from tests.sheets.students import COURSE_KEY, sheet_of
 
 QUICK_LIMITS = Limits(seconds=600, cell_seconds=3)
@@ -66,7 +67,7 @@ def test_failing_cell_costs_only_its_own_points(tmp_path):
     assert found.pop("request") == 3
     assert found.pop("cache") == 4
     assert set(found.values()) == {0}
-    notes = " ".join(grade.notes)
+    notes = " ".join(note.text for note in grade.notes)
     for words in ("the process ended", "more than 3 seconds", "socket.connect", "may not open"):
         assert words in notes
 
@@ -95,7 +96,7 @@ def test_grading_survives_reordered_cells_and_lost_metadata(tmp_path):
     assert (found["request"], found["received"]) == (3, 3)
     words = {mark.question: mark.words for mark in grade.marks}
     assert words["memory"] == "No answer was found: the notebook never sets `memory`."
-    assert "ZeroDivisionError" in " ".join(grade.notes)
+    assert "ZeroDivisionError" in " ".join(note.text for note in grade.notes)
 
 
 @pytest.mark.parametrize(

@@ -7,11 +7,10 @@ import pytest
 
 from redislab.sheets import Sheet
 from redislab.sheets.catalog import SHEETS
-from redislab.sheets.cli.report import summary
+from redislab.sheets.cli.report import Outcome, summary
 from redislab.sheets.grader.grades import by_question
-from redislab.sheets.grader.grading import NEEDS_REVIEW, Task, grade_task, match_submissions
-from redislab.sheets.grader.regrading import Outcome
-from redislab.sheets.grader.results import finalize_grades
+from redislab.sheets.grader.grading import Task, grade_task
+from redislab.sheets.grader.results import Version, finalize_grades
 from redislab.sheets.handout import notebooks
 from redislab.sheets.parsing.forms import Choice, FormError, Name, Number, Text
 from redislab.sheets.roster.classlist import Student
@@ -22,6 +21,7 @@ from redislab.sheets.submissions.submission import Submission, read
 from tests.sheets.sample_submissions import (
     gradebook,
     match_and_grade,
+    match_submissions,
     notebook_json,
     write_files,
     zipped,
@@ -133,8 +133,8 @@ def graded(folder, sheet, edit, monkeypatch):
         notebook["cells"] += edit(name, cell) if name else [cell]
     (folder / "4711.ipynb").write_text(json.dumps(notebook), encoding="utf-8")
     batch = match_submissions(folder, COURSE_KEY, [Student("4711")], edition=sheet.edition)
-    (grade,) = finalize_grades(batch, [grade_task(batch.tasks[0], Limits())])
-    return grade, "\n".join(summary(Outcome([grade]), batch, "overrides.csv"))
+    (grade,) = finalize_grades(batch, [Version(grade_task(batch.tasks[0], Limits()))])
+    return grade, "\n".join(summary([Outcome(batch, [grade])], "overrides.csv"))
 
 
 def typed(template):
@@ -164,9 +164,9 @@ def test_every_unclear_answer_goes_to_review(tmp_path, monkeypatch, name, editio
     grade, _ = graded(tmp_path, sheet, UNCLEAR[kind], monkeypatch)
     assert grade.held
     for number, question in enumerate(sheet.questions.values(), 1):
-        start = f"{NEEDS_REVIEW}: Question {number} ({question.name})"
+        start = f"Question {number} ({question.name})"
         is_bytes = (kind, question.name) == ("words", "request")  # any text is a request to send
-        assert is_bytes or any(each.startswith(start) for each in grade.remarks), start
+        assert is_bytes or any(each.text.startswith(start) for each in grade.holds), start
 
 
 @pytest.mark.end_to_end
@@ -223,7 +223,7 @@ def test_an_unclear_correction_goes_to_review(tmp_path, monkeypatch):
         return typed(lines.get(name, "NAME = None"))(name, cell)
 
     grade, _ = graded(tmp_path, cached_sheet("5", 4711, 2), edit, monkeypatch)
-    assert [each.split(": ")[1] for each in grade.remarks] == [
+    assert [each.text.split(": ")[0] for each in grade.holds] == [
         "Question 1 (remapped)",
         "Question 2 (joined)",
     ]

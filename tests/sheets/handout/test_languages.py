@@ -23,7 +23,7 @@ from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.parsing.forms import Choice, Number
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.overrides import Overrides
-from redislab.sheets.submissions.records import Grade, Mark, Task
+from redislab.sheets.submissions.records import Grade, Mark, Note, Task
 from redislab.sheets.submissions.submission import read
 from redislab.sheets.translation import translate_source
 from tests.sheets.students import COURSE_KEY, sheet_of, solutions, unanswered
@@ -229,7 +229,9 @@ def test_override_is_explained_to_both_readers(tmp_path):
     path.write_text("student,sheet,question,points,reason\n4711,7,1,2,Oral\n", encoding="utf-8")
     grade = Grade(ANN, "7", 2, (Mark("burst", 0, 2),), language="zh")
     grade = Overrides(path).apply(grade, SHEETS["7"].points())
-    assert grade.notes == ("The instructor set the points for question 1 to 2 (was 0): Oral",)
+    assert [x.text for x in grade.notes] == [
+        "The instructor set the points for question 1 to 2 (was 0): Oral"
+    ]
     page = feedback.page(grade)
     assert "The instructor" not in page
     assert page.count("Oral") == 2
@@ -238,11 +240,11 @@ def test_override_is_explained_to_both_readers(tmp_path):
 def test_notebook_whose_two_runs_differ_needs_review(tmp_path, monkeypatch):
     def unsteady(task, _limits, sheet, _handed_out):
         mark = Mark("burst", 2 * (sheet.language != ENGLISH), 2)
-        return Grade(task.student, "7", 2, (mark,), notes=("A note.",))
+        return Grade(task.student, "7", 2, (mark,), notes=(Note("A note."),))
 
     monkeypatch.setattr(grading, "_run_and_judge", unsteady)
     task = hand_in(tmp_path, notebooks.for_student(SHEETS["7"], anns_sheet("7", "zh")))
-    assert grading.grade_task(task, grading.Limits()).notes[0].startswith(grading.NEEDS_REVIEW)
+    assert grading.grade_task(task, grading.Limits()).notes[0].is_doubt
 
 
 @pytest.mark.end_to_end
@@ -271,6 +273,7 @@ def test_one_grader_serves_a_class_that_mixes_languages(tmp_path, monkeypatch, c
     for language in ("en", "zh"):
         notebook = notebooks.for_student(SHEETS["1"], anns_sheet("1", language))
         hand_in(tmp_path, notebook, **answers)
+        shutil.rmtree("course-store", ignore_errors=True)  # or the first would be another version
         options = ["--key", COURSE_KEY, "--out", "grades.csv", "--jobs", "1"]
         assert main(["grade", "sheet.ipynb", *options]) == 0
         results[language] = capsys.readouterr().out, (tmp_path / "grades.csv").read_bytes()

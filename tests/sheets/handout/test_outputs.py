@@ -10,7 +10,7 @@ import pytest
 
 from redislab.sheets.cli.command import main
 from redislab.sheets.handout import outputs, printing, privacy
-from redislab.sheets.handout.outputs import JOURNAL_FILE, LEDGER_FILE, Outputs, are_blank_handouts
+from redislab.sheets.handout.outputs import JOURNAL_FILE, LEDGER_FILE, Outputs, blank_handouts
 
 
 def write_all(paths, about):
@@ -34,7 +34,7 @@ def test_more_files_need_no_more_git_commands_or_passes_over_the_ledger(tmp_path
     for size in (2, 20):
         paths = [tmp_path / f"{size}/sheet-1-{n}.ipynb" for n in range(size)]
         write_all(paths, "new")
-        assert are_blank_handouts(paths)
+        assert len(blank_handouts({path.name: path for path in paths})) == size
         assert len(json.loads(paths[0].with_name(LEDGER_FILE).read_bytes())["files"]) == size
         assert not paths[0].with_name(JOURNAL_FILE).exists()
         counts.append(len(calls))
@@ -77,7 +77,7 @@ def test_every_file_keeps_its_purpose_wherever_a_run_is_interrupted(tmp_path, mo
                 is_own = Outputs("make", about, force=False).is_own(path)
                 assert is_own == (path.read_text("utf-8") == about)
             write_all([journal.with_name("c.html")], "other")
-        assert are_blank_handouts([journal.with_name("c.html")])
+        assert blank_handouts({"c": journal.with_name("c.html")})
     assert stop == 8  # three points for each file, and two for the ledger
 
 
@@ -118,7 +118,7 @@ def test_a_ledger_of_the_first_format_gains_an_encoding_and_loses_nothing(tmp_pa
     outputs.record_encoding(key, "gbk", {"王芳"})
     after = json.loads(ledger.read_bytes())
     assert after == before | {"format": 2, "encodings": after["encodings"]}
-    assert (outputs.recorded_encoding(key), outputs.handed_out_edition(key, "5")) == ("gbk", 1)
+    assert (outputs.recorded_encoding(key).name, outputs.handed_out_edition(key, "5")) == ("gbk", 1)
 
     ledger.write_text(json.dumps(after | {"format": 3}), encoding="utf-8")
     with pytest.raises(ValueError, match="from a later release"):

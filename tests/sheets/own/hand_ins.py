@@ -18,4 +18,4 @@ def marks_of(own, notebook):
     path = own.path.with_name("in.ipynb")
     path.write_text(notebooks.dumps(notebook), "utf-8")
     task = Task(submission.read(path), Student("4711"), "abc", own=own)
-    return list(mark_own(own, task, Limits()))
+    return [(each.mark, each.doubt) for each in mark_own(own, task, Limits())]

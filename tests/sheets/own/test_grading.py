@@ -165,7 +165,7 @@ def test_hand_in_earns_its_points_and_learns_no_secret(student, handout):
     Path("in.ipynb").write_text(json.dumps(notebook), "utf-8")
     task = Task(submission.read(Path("in.ipynb")), Student("4711"), SEED, own=own)
     grade = grade_task(task, Limits(cell_seconds=0.5 if student is hangs else 20))
-    held = "".join(re.findall(r"Needs review by the instructor: Question (\d)", str(grade.notes)))
+    held = "".join(note.text.split()[1] for note in grade.notes if note.is_doubt)
     assert ([mark.points for mark in grade.marks], held) == STUDENTS[student]
     page = feedback.page(grade, own)
     assert not re.search(r"SECRET|7331|<b>quiz|<i>", page)
@@ -234,7 +234,11 @@ def test_sheet_goes_from_notebook_to_gradebook(run):
     def gradebook():
         return [x[-1] for x in csv.reader(Path("import.csv").read_text("utf-8-sig").splitlines())]
 
-    assert "102,lee-101,4,POINTS" in run(grade)
+    assert "enter them in lee-101-words.csv" in run(grade)
+    with Path("g-tests.csv").open(encoding="utf-8-sig", newline="") as table:
+        (failed,) = csv.DictReader(table)
+    assert (failed["name"], failed["question"], failed["test"]) == ("Ben Roy", "3", "near")
+    assert "NotImplementedError" in failed["message"]
     assert gradebook() == ["lee-101", "0", ""]
     assert "? of 2 points" in Path("feedback/sheet-lee-101-102.html").read_text("utf-8")
 

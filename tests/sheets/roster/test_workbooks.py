@@ -139,7 +139,7 @@ def test_missing_openpyxl_error_suggests_installing_it(tmp_path, monkeypatch):
 
 def test_a_moodle_workbook_is_exported_as_csv(tmp_path):
     headings = ["First name", "Last name", "Email address", "Assignment: Sheet 3 (Real)"]
-    path = saved(tmp_path, make_workbook(headings, ["Ida", "Lund", "ida@example.edu", 2.5]))
+    path = saved(tmp_path, make_workbook(headings, ["Ida", "Lund", "ida@example.edu", "-"]))
     data = export(read_roster(path), "Sheet 3", 25, {"ida@example.edu": 20}).data
     assert data.decode().splitlines() == [",".join(headings), "Ida,Lund,ida@example.edu,20"]
     assert read_roster(path).separator == ","

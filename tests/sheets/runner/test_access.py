@@ -70,8 +70,8 @@ def test_nothing_of_the_instructors_reaches_the_feedback(tmp_path, monkeypatch):
     moves = f"open('own', 'w').close()\nos.rename('own', {folder} / 'grades.csv')"
     grade = grade_of("import os, pathlib", needs, moves, *cells)
     assert "TOP-SECRET" not in feedback.page(grade) + repr(grade)
-    assert sum("may not open" in note for note in grade.notes) == 4
-    assert not any("import decimal" in note for note in grade.notes), grade.notes
+    assert sum("may not open" in note.text for note in grade.notes) == 4
+    assert not any("import decimal" in note.text for note in grade.notes), grade.notes
     assert (tmp_path / "grades.csv").read_text(encoding="utf-8") == "TOP-SECRET"
 
 
@@ -80,7 +80,9 @@ def test_full_points_from_the_packages_solution_are_held():
     cells = [f"{name} = sheet.solved({name!r}).answer" for name in Sheet("1").questions]
     grade = grade_of(SETUP, *cells)
     assert (grade.points, grade.held) == (grade.possible, True)
-    assert grade.decisions == ("the notebook asks redislab for a solution, so read its code",)
+    assert [x.text for x in grade.holds] == [
+        "the notebook asks redislab for a solution, so read its code"
+    ]
 
 
 ROUTES = {
@@ -112,4 +114,4 @@ def test_the_instructors_notebook_earns_full_points_and_no_hold(tmp_path, name, 
     text = notebooks.dumps(notebooks.for_instructor(SHEETS[name], sheet))
     path.write_text(text, encoding="utf-8")
     grade = grade_task(Task(read(path), Student("4711"), sheet.seed), Limits())
-    assert (grade.points, grade.decisions) == (grade.possible, ())
+    assert (grade.points, grade.holds) == (grade.possible, ())

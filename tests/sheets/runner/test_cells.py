@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from redislab.sheets import Sheet
 from redislab.sheets.catalog import SHEETS, find_sheet
 from redislab.sheets.grader import feedback, grading
-from redislab.sheets.grader.grading import NEEDS_REVIEW, Task, grade_task
+from redislab.sheets.grader.grading import Task, grade_task
 from redislab.sheets.handout import notebooks
 from redislab.sheets.parsing.forms import Number
 from redislab.sheets.roster.classlist import Student
@@ -171,7 +171,7 @@ def test_duplicated_starter_and_answer_in_a_heading_still_earn_points(tmp_path):
     path.write_text(json.dumps(notebook), encoding="utf-8")
     grade = grade_task(Task(read(path), Student("1"), SHEET.seed), Limits())
     assert [m.question for m in grade.marks if m.points == m.possible] == ["waiting", "basket"]
-    assert [note.partition(":")[0] for note in grade.notes] == [
+    assert [note.text.partition(":")[0] for note in grade.notes] == [
         "Question 4 (waiting)",
         "Question 6 (basket)",
     ]
@@ -180,14 +180,14 @@ def test_duplicated_starter_and_answer_in_a_heading_still_earn_points(tmp_path):
 def test_overwriting_a_correct_answer_is_flagged_for_review():
     grade, marks = grade_of(correct_waiting_cell(), "waiting = 0\nwaiting += 1")
     assert marks["waiting"].points == 0
-    assert grade.notes[0].startswith(f"{NEEDS_REVIEW}: Question 4 (waiting)")
+    assert (grade.notes[0].question, grade.notes[0].is_doubt) == ("waiting", True)
 
 
 def test_function_still_works_after_its_module_name_is_rebound():
     basket = BASKET_SOLUTION.replace("master.wait(1, 1000)", "pause()")
     grade, marks = grade_of("import time\ndef pause():\n    time.sleep(0.2)", basket, "time = 3.5")
     assert marks["basket"].points == marks["basket"].possible
-    assert "uses time" in grade.notes[0]
+    assert "uses time" in grade.notes[0].text
     assert marks["basket"].answer.startswith("def pause():")
 
 
@@ -234,10 +234,11 @@ def test_a_failure_of_the_grader_is_flagged(monkeypatch, failure):
     )
     assert grade.points == marks["waiting"].possible
     assert "could not be graded" in marks["heir"].words
+    assert not grade.is_repeatable, "the instructor may install the package"
     heir, backlog = grade.notes
-    assert heir.startswith(f"{NEEDS_REVIEW}: Question 3 (heir)")
-    assert backlog.startswith(f"{NEEDS_REVIEW}: Question 2 (backlog)")
-    assert "the package absent" in backlog
+    assert (heir.question, heir.is_doubt) == ("heir", True)
+    assert (backlog.question, backlog.is_doubt) == ("backlog", True)
+    assert "the package absent" in backlog.text
 
 
 def exit_at_once():
@@ -260,4 +261,4 @@ def test_workers_that_die_are_flagged_and_grading_ends():
     tasks = [task, replace(task, student=Student("2"))]
     grades = list(grading.grade(tasks, jobs=2, limits=Limits()))
     assert [each.student.id for each in grades] == ["1", "2"]
-    assert all(each.notes[0].startswith(NEEDS_REVIEW) for each in grades)
+    assert all(each.notes[0].is_doubt and not each.is_repeatable for each in grades)

@@ -47,7 +47,7 @@ def test_a_classmates_partial_name_holds_both(tmp_path, path, suspects, has_orig
         files["sheet-5-4711.ipynb"] = notebook_json("4711")
     grades = match_and_grade(write_files(tmp_path, files), CLASS)[1]
     assert grades["4711"].held
-    reasons = {student: " ".join(each.decisions) for student, each in grades.items()}
+    reasons = {student: " ".join(x.text for x in each.holds) for student, each in grades.items()}
     assert {each for each in NAMES if "may refer to them" in reasons[each]} == suspects
 
 
@@ -120,7 +120,7 @@ def test_only_a_better_reading_holds_a_grade(tmp_path, monkeypatch):
 
     grade, printed = graded(tmp_path, sheet, edit, monkeypatch)
     assert grade.held
-    doubted = {name for name in lines if any(f"({name})" in each for each in grade.remarks)}
+    doubted = {each.question for each in grade.holds}
     assert doubted == {"received", "memory", "request"}
     assert [mark.question for mark in grade.marks if mark.points] == ["clients"]
     assert "U+FF04 (fullwidth dollar sign) in place of '$'" in printed

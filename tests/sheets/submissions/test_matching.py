@@ -6,11 +6,12 @@ import unicodedata
 import pytest
 
 from redislab.sheets.roster.classlist import Student
-from redislab.sheets.submissions.matching import VERSIONS_MAX, match_submissions
+from redislab.sheets.submissions.matching import VERSIONS_MAX
 from redislab.sheets.submissions.uploaders import Directory, Evidence
 from tests.sheets.sample_submissions import (
     gradebook,
     match_and_grade,
+    match_submissions,
     moodle_path,
     notebook_json,
     write_files,
@@ -54,9 +55,9 @@ def test_copied_sheet_is_held_and_the_author_keeps_the_grade(tmp_path, ada, jo, 
                 write_files(tmp_path, {"all.zip": dict(order)}) / "all.zip", ROSTER
             )
             assert gradebook(grades) == {"4711": 1, "4712": None, "4713": 0}
-            assert "4712" in grades["4711"].remarks[0]
-            assert "the sheet of 4711" in grades["4712"].remarks[0]
-            assert "4711" not in " ".join(grades["4712"].notes)
+            assert "4712" in grades["4711"].remarks[0].text
+            assert "the sheet of 4711" in grades["4712"].holds[0].text
+            assert "4711" not in str(grades["4712"].notes)
 
 
 @for_each_layout
@@ -102,7 +103,7 @@ def test_names_match_however_they_are_written(listed, uploaded, same):
 def test_a_moodle_number_is_not_taken_for_a_student_id():
     students = [Student("501", "Ada Okafor"), Student("502", "Bo Berg")]
     paths = [moodle_path(*each).split("/") for each in (("Bo Berg", 501), ("Eve Ng", 502))]
-    bo, eve = Directory(students).senders(paths)
+    bo, eve = Directory(students).senders(paths, ["", ""])
     assert (bo.students, eve.evidence) == ((students[1],), Evidence.OUTSIDER)
 
 
@@ -170,7 +171,7 @@ def test_versions_that_differ_are_held_and_all_are_shown(tmp_path, worths):
     grade = match_and_grade(write_files(tmp_path, files), [STUDENT_ADA])[1]["4711"]
     assert (grade.held, grade.open_questions) == (True, ("remapped",))
     assert (grade.points, grade.file) == (2, f"v{worths.index(2)}.ipynb")
-    assert all(f"v{at}.ipynb ({n} of" in grade.notes[0] for at, n in enumerate(worths))
+    assert all(f"v{at}.ipynb ({n} of" in grade.notes[0].text for at, n in enumerate(worths))
 
 
 CANVAS = "okaforada_31001_999999_x.ipynb", "okaforada_LATE_31001_1000000_x-1.ipynb"
@@ -246,7 +247,7 @@ def test_one_sheet_from_another_key_is_held(tmp_path):
     }
     batch, grades = match_and_grade(write_files(tmp_path, files), [STUDENT_ADA, STUDENT_JO])
     assert (batch.error, gradebook(grades)) == ("", {"4711": 1, "4712": None})
-    assert "does not come from this course key" in grades["4712"].remarks[0]
+    assert "does not come from this course key" in grades["4712"].holds[0].text
 
 
 def test_a_practice_sheet_is_held_and_not_blamed_on_the_key(tmp_path):
@@ -291,12 +292,12 @@ def test_an_unknown_edition_is_graded_only_if_the_instructor_names_one(tmp_path)
         ([[1], [1], [2]], {}, {"4713"}),
         ([[2], [1, 1, 1]], {}, {"4712"}),
         ([[2], [1], [2]], {"edition": 2}, {"4712"}),
-        ([[1], [1], [2]], {"class_edition": {"5": 2}.get}, {"4711", "4712"}),
+        ([[1], [1], [2]], {"class_edition": 2}, {"4711", "4712"}),
         ([[2]], {}, set()),
         ([[1]], {}, {"4711"}),
         ([[1]], {"edition": 1}, set()),
-        ([[1]], {"class_edition": {"5": 1}.get}, set()),
-        ([[2]], {"class_edition": {"5": 1}.get}, {"4711"}),
+        ([[1]], {"class_edition": 1}, set()),
+        ([[2]], {"class_edition": 1}, {"4711"}),
     ],
 )
 def test_an_edition_other_than_the_class_edition_is_held(tmp_path, editions, options, expected):
@@ -307,4 +308,4 @@ def test_an_edition_other_than_the_class_edition_is_held(tmp_path, editions, opt
     }
     grades = match_and_grade(write_files(tmp_path, files), ROSTER, **options)[1]
     assert {student for student, each in grades.items() if each.held} == expected
-    assert all("names edition" in grades[each].decisions[0] for each in expected)
+    assert all("names edition" in grades[each].holds[0].text for each in expected)

@@ -5,15 +5,15 @@ from dataclasses import replace
 import pytest
 
 from redislab.sheets import Sheet
-from redislab.sheets.grader.grading import NEEDS_REVIEW
-from redislab.sheets.grader.results import finalize_grades
+from redislab.sheets.grader.results import finalize_grades, versions_of
 from redislab.sheets.roster.classlist import Student
-from redislab.sheets.submissions.matching import match_submissions
-from redislab.sheets.submissions.overrides import COLUMNS, Overrides, OverridesError
-from redislab.sheets.submissions.records import Grade, Mark
+from redislab.sheets.submissions.overrides import COLUMNS, Overrides
+from redislab.sheets.submissions.records import Grade, Mark, Note
+from redislab.sheets.submissions.tables import TableError
 from tests.sheets.sample_submissions import (
     gradebook,
     match_and_grade,
+    match_submissions,
     moodle_path,
     notebook_json,
     write_files,
@@ -31,7 +31,7 @@ SUBMITTED_FILES = {
 def overrides_of(folder, *rows):
     """Write these rows to `overrides.csv` and return the parsed overrides."""
     path = folder / "overrides.csv"
-    path.write_text("\n".join([",".join(COLUMNS), *rows]), encoding="utf-8")
+    path.write_text("\n".join([",".join([*COLUMNS, "add"]), *rows]), encoding="utf-8")
     return Overrides(path, ROSTER)
 
 
@@ -41,6 +41,10 @@ def overrides_of(folder, *rows):
         ([], [2, None, None]),
         (["42,5,,0,,Copied", "41,5,joined,1.5,,Close"], [3.5, 0, None]),
         (["41,5,,9,,Oral exam", "41,5,1,0,,Guessed"], [9, None, None]),
+        (["41,5,,-1,,Late", "41,5,,,,Bonus,+0.5", "42,5,,,,Settles nothing,1"], [1.5, None, None]),
+        (["41,5,,\u22125,,Very late", "42,5,,14,,Oral", "42,5,,,,Bonus,3"], [0, 15, None]),
+        (["41,5,2,,,Half right,1", "41,5,1,,,Not above the maximum,1"], [3, None, None]),
+        (["99,5,,1,,Has left", "99,5,,,gone.ipynb,Has left"], [2, None, None]),
         (["42,5,2,1,,One question does not settle a conflict"], [2, None, None]),
         (["41,3,,9,,Another sheet", "43,3,,,gone.ipynb,Another sheet"], [2, None, None]),
         ([f"43,5,,,{moodle_path('Cyril', 3)},Full name"], [2, None, 2]),
@@ -59,14 +63,15 @@ def test_overrides_decide_grades(tmp_path, rows, expected):
 @pytest.mark.parametrize(
     ("row", "problem"),
     [
-        ("99,5,,1,,Why", "the class list has no student '99'"),
         ("42,,,1,,Why", "the sheet is missing"),
         ("42,9,,1,,Why", "unknown sheet '9'"),
         ("42,5,,1,,", "the reason is missing"),
         ("42,5,,,,Why", "a row needs either points"),
-        ("42,5,,nan,,Why", "the points must be a non-negative number"),
-        ("42,5,,-1,,Why", "the points must be a non-negative number"),
-        ("42,5,,1,5,,Why", "it has more cells than headings"),
+        ("42,5,,nan,,Why", "the points must be a number"),
+        ("42,5,,+1,,Why", "a spreadsheet would drop the sign"),
+        ("42,5,,1,,Why,1", "a row needs either points"),
+        ("42,5,1,,,Why,-3", "3 points exceed"),
+        ("42,5,,1,,Why,,more", "it has more cells than headings"),
         ("42,5,,99,,Why", "99 points exceed"),
         ("42,5,1,9,,Why", "9 points exceed"),
         ("42,5,77,1,,Why", "there is no question '77'"),
@@ -81,9 +86,9 @@ def test_bad_override_row_is_reported_with_its_number(tmp_path, row, problem):
         batch = match_submissions(
             write_files(tmp_path / "in", SUBMITTED_FILES), COURSE_KEY, ROSTER, overrides=overrides
         )
-        overrides.check(batch, has_class_list=True)
+        overrides.check(batch, ROSTER)
 
-    with pytest.raises(OverridesError, match=f"bad rows:\n  row 4: {problem}"):
+    with pytest.raises(TableError, match=f"bad rows:\n  row 4: {problem}"):
         load_and_check_overrides()
 
 
@@ -97,10 +102,22 @@ def test_overrides_are_read_in_spreadsheet_encodings_and_separators(tmp_path, en
     assert (row.student, row.sheet, row.points, row.reason) == ("0041", "5", 7.5, "Mündlich")
 
 
+def test_each_note_says_what_the_points_were_just_before(tmp_path):
+    overrides = overrides_of(tmp_path, "41,5,,-1,,Late", "41,5,,14,,Oral", "41,5,2,1,,Close")
+    grades = match_and_grade(
+        write_files(tmp_path / "in", SUBMITTED_FILES), ROSTER, overrides=overrides
+    )[1]
+    assert [note.text for note in grades["0041"].notes] == [
+        "The instructor set the total to 13 (was 14): Late",
+        "The instructor set the total to 14 (was 3): Oral",
+        "The instructor set the points for question 2 to 1 (was 0): Close",
+    ]
+
+
 def test_a_misspelled_heading_is_refused(tmp_path):
     path = tmp_path / "o.csv"
     path.write_text("student,sheet,qestion,points,reason\n42,5,1,2,Why\n", encoding="utf-8")
-    with pytest.raises(OverridesError, match="with the headings"):
+    with pytest.raises(TableError, match="with the headings"):
         Overrides(path, ROSTER)
 
 
@@ -113,10 +130,11 @@ def test_review_flag_holds_the_grade_until_it_is_overridden(tmp_path, rows, held
         write_files(tmp_path / "in", {"x.ipynb": notebook_json("41")}), COURSE_KEY, ROSTER
     )
     marks = (Mark("remapped", 0, 2), Mark("joined", 0, 2))
-    note = f"{NEEDS_REVIEW}: Question 1 (remapped): the grader failed."
+    note = Note("The grader failed.", "remapped", is_doubt=True)
     possible = finalize_grades(replace(batch, tasks=[]), [], ROSTER)[0].possible
-    graded = Grade(ROSTER[0], "5", possible, marks, str(batch.tasks[0].work.path), (note,))
-    assert finalize_grades(batch, [graded], ROSTER, overrides_of(tmp_path, *rows))[0].held is held
+    graded = Grade(ROSTER[0], "5", possible, marks, "x.ipynb", (note,))
+    versions = versions_of(batch, [graded])
+    assert finalize_grades(batch, versions, ROSTER, overrides_of(tmp_path, *rows))[0].held is held
 
 
 @pytest.mark.parametrize(
@@ -138,25 +156,27 @@ def test_an_override_settles_versions_that_differ(tmp_path, rows, expected):
 
 @pytest.mark.parametrize("held_version", [0, 1])
 @pytest.mark.parametrize(
-    ("label", "rows", "held"),
+    ("question", "rows", "held"),
     [
         ("", [], True),
         ("", ["41,5,1,2,,Checked"], True),
         ("", ["41,5,,4,,Checked"], False),
-        ("Question 1 (remapped): ", ["41,5,2,2,,Checked"], True),
-        ("Question 1 (remapped): ", ["41,5,1,2,,Checked"], False),
+        ("remapped", ["41,5,2,2,,Checked"], True),
+        ("remapped", ["41,5,1,2,,Checked"], False),
     ],
 )
-def test_a_hold_on_any_version_outlasts_full_points(tmp_path, held_version, label, rows, held):
+def test_a_hold_on_any_version_outlasts_full_points(tmp_path, held_version, question, rows, held):
     files = {f"ada_31001_990010{n}_x.ipynb": notebook_json("41") for n in (1, 2)}
     batch = match_submissions(write_files(tmp_path / "in", files), COURSE_KEY, ROSTER)
     assert [each.replaced for each in batch.tasks] == [True, False]
     marks = tuple(Mark(q.name, q.points, q.points) for q in Sheet("5").questions.values())
     possible = sum(each.possible for each in marks)
-    graded = [Grade(ROSTER[0], "5", possible, marks, str(each.work.path)) for each in batch.tasks]
-    graded[held_version] = graded[held_version].held_for(f"{label}it asks for solutions")
-    grade = finalize_grades(batch, graded, ROSTER, overrides_of(tmp_path, *rows))[0]
-    assert (grade.held, len(grade.decisions), len(grade.remarks)) == (held, held, held)
+    graded = [Grade(ROSTER[0], "5", possible, marks, each.name) for each in batch.tasks]
+    graded[held_version] = graded[held_version].held_for("it asks for solutions", question=question)
+    grade = finalize_grades(
+        batch, versions_of(batch, graded), ROSTER, overrides_of(tmp_path, *rows)
+    )[0]
+    assert (grade.held, len(grade.holds), grade.remarks) == (held, held, ())
 
 
 def test_an_unassigned_file_of_another_sheet_holds_zeros_until_it_is_left_out(tmp_path):

@@ -10,7 +10,7 @@ import pytest
 from redislab import SingleLab
 from redislab.caching import Application, Arrival, Database
 from redislab.caching.strategies import strategy
-from redislab.sheets.grader.grading import NEEDS_REVIEW, grade_task
+from redislab.sheets.grader.grading import grade_task
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.records import Student, Task
 from redislab.sheets.submissions.submission import Submission
@@ -112,7 +112,7 @@ def test_a_blocked_thread_costs_one_question_and_needs_no_review():
     grade = grade_task(Task(work, Student("0"), sheet.seed), Limits())
     marks = {mark.question: mark for mark in grade.marks}
     assert [marks[name].points for name in ("races", "missing")] == [0, 3]
-    assert not any(NEEDS_REVIEW in note for note in grade.notes), grade.notes
+    assert not any(note.is_doubt for note in grade.notes), grade.notes
     assert "waiting for 5 seconds in get(), line 7" in marks["races"].words
 
 
