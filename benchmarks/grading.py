@@ -95,7 +95,7 @@ def grading_rows(plan: Plan) -> Iterator[Row]:
 
 
 def run(folder: Path, students: int, sheet: str) -> GradingResult:
-    """Generate a class in `folder`, grade it twice with the real command, and read the gradebook."""
+    """Generate a class in `folder`, grade it twice with the command, and read the gradebook."""
     expected = generate_class(folder, students, sheet)
     command = [sys.executable, "-m", "redislab", "sheets", "grade", "download.zip"]
     command += ["--students", "roster.csv", "--out", "grades.csv", "--gradebook", "import.csv"]

@@ -31,10 +31,12 @@ def own_question_rows(plan: Plan) -> Iterator[Row]:
     """Compare the time per student in a class, and in one that is ten times as large."""
     small = 3 if plan.quick else 30
     first, second = (_time_class(size) for size in (small, 10 * small))
-    for command, few in first.items():
-        many = second[command]
+    for command in ("make", "grade"):
+        few, many = first[command], second[command]
         detail = f"{many:.1f} s for {10 * small}, {few:.1f} s for {small}"
         yield Row(f"{command}, time per student", many / 10 / few, 1.1, "at most", "x", detail)
+    detail = f"{second['again']:.1f} s for {10 * small}"
+    yield Row("grade again", second["again"] / second["grade"], 0.2, "at most", "x", detail)
 
 
 def _time_class(size: int) -> dict[str, float]:
@@ -54,11 +56,12 @@ def _time_class(size: int) -> dict[str, float]:
                 file = folder / "sheets" / f"sheet-week-5-{student}.ipynb"
                 download.writestr(f"{name}_{number}_assignsubmission_file/x.ipynb", _solved(file))
         outputs = "--out grades.csv --gradebook import.csv --moodle-zip feedback.zip"
-        graded = _timed(folder, f"grade download.zip --sheet {EXAMPLE.name} {outputs}")
+        command = f"grade download.zip --sheet {EXAMPLE.name} {outputs}"
+        graded, again = _timed(folder, command), _timed(folder, command)
         table = csv.DictReader((folder / "import.csv").read_text("utf-8-sig").splitlines())
         if (points := [row["Grade"] for row in table]) != [POINTS] * size:
             raise RuntimeError(f"expected {POINTS} points for everyone, not {set(points)}")
-    return {"make": made, "grade": graded}
+    return {"make": made, "grade": graded, "again": again}
 
 
 def _letters(number: int) -> str:

@@ -89,7 +89,7 @@ def missing_references(text):
             if not any(f"/{code.rstrip('/')}/" in path for path in project_paths()):
                 yield code
             continue
-        for dotted in re.findall(r"(?<![\w/.])(?:redislab|book|tests|benchmarks)(?:\.\w+)+", code):
+        for dotted in re.findall(r"(?<![\w/.-])(?:redislab|book|tests|benchmarks)(?:\.\w+)+", code):
             if not resolves(dotted):
                 yield dotted
         yield from (name for name in NAME.findall(code) if name not in source_words())

@@ -32,9 +32,9 @@ class GradeFiles:
     ) -> None:
         self._options, self._key_id, self._own = options, key_id, own
         out: Path | None = options.out
-        endings = ["questions.csv", *(["tests.csv"] if own and own.has_tests else [])]
+        endings = ["questions", *(["tests"] if own and own.has_tests else [])]
         self._grade_tables = (
-            [out, *(out.parent / f"{out.stem}-{x}" for x in endings)] if out else []
+            [out, *(out.parent / f"{out.stem}-{x}.csv" for x in endings)] if out else []
         )
         self.tables: list[Path] = [*self._grade_tables, *filter(None, [options.gradebook])]
         folder = self.tables[0].parent if self.tables else options.feedback
