@@ -1,6 +1,7 @@
 """Hand-ins, grades and incidents that students and instructors stored with earlier releases."""
 
 import csv
+import hashlib
 import shutil
 import tarfile
 from pathlib import Path
@@ -41,13 +42,42 @@ def test_sheet_with_own_questions_is_unchanged_and_earns_its_points(tmp_path, mo
     assert row["notes"] == "NEEDS REVIEW: Question 4 (sessions): It is graded by hand."
 
 
-@pytest.mark.parametrize("results", [".", "elsewhere"])
-def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch, capsys, results):
-    monkeypatch.chdir(tmp_path)
-    with tarfile.open(FILES / "course-1.tar.xz") as archive:
+def unpack(name):
+    with tarfile.open(FILES / name) as archive:
         for each in filter(tarfile.TarInfo.isfile, archive):
             Path(each.name).parent.mkdir(exist_ok=True)
             Path(each.name).write_bytes(archive.extractfile(each).read())
+
+
+def test_recorded_grade_lasts_until_its_own_notebook_is_seen(tmp_path, monkeypatch):
+    """Version 2.0 has graded `first`, and then a better notebook of 4711 in `second`.
+
+    It held 4711 for that. A later notebook of 4712 has replaced the one that is in `old`.
+    """
+    monkeypatch.chdir(tmp_path)
+    unpack("course-1-regraded.tar.xz")
+
+    def graded(*source):
+        options = ["--sheet", "5", "--students", "class.csv", "--gradebook", "import.csv"]
+        assert main(["sheets", "grade", *source, *options]) == 0
+        lines = Path("import.csv").read_text(encoding="utf-8-sig").splitlines()
+        return [row["Sheet 5"] for row in csv.DictReader(lines)]
+
+    assert graded() == graded("second") == ["", "2"]
+    assert graded("old") == graded("first") == ["", ""]
+    drafts = {
+        x: hashlib.sha256(Path(x).read_bytes()).hexdigest()[:6]
+        for x in ("first/4711.ipynb", "old/4712.ipynb")
+    }
+    rows = [f"nobody,5,{Path(path).name} #{version},Draft" for path, version in drafts.items()]
+    Path("overrides.csv").write_text("\n".join(["student,sheet,file,reason", *rows]), "utf-8")
+    assert graded() == ["2", "2"]
+
+
+@pytest.mark.parametrize("results", [".", "elsewhere"])
+def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch, capsys, results):
+    monkeypatch.chdir(tmp_path)
+    unpack("course-1.tar.xz")
     page = Path("feedback/sheet-5-4712.html")
     feedback = page.read_bytes()
     table = Path(results, "grades.csv")

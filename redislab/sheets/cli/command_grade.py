@@ -225,7 +225,7 @@ class _Course:
                 print_line(line)
             if self.files.tables:  # before the gradebook, or its values could pass for manual edits
                 run.shelf.note_written(run.final_grades())
-                self.store.write(run.shelf)
+            self.store.write(run.shelf)
         if any(run.outcome.grades for run in runs):
             self.files.write(runs, pages)
         if words and (data := words.updated(runs[0].versions, self.files.separator)):

@@ -33,7 +33,6 @@ class Outcome:
         words: The table for answers in words, if the sheet has such questions.
         earlier: The points that were last written for each student who has final ones now.
         warnings: What the instructor has to look at, apart from the holds.
-        remarks: What is only good to know.
     """
 
     batch: SubmissionBatch
@@ -42,7 +41,6 @@ class Outcome:
     words: Path | None = None
     earlier: dict[Student, float] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
-    remarks: list[str] = field(default_factory=list)
 
 
 def details(outcome: Outcome) -> Iterator[str]:
@@ -131,7 +129,6 @@ def _items(outcome: Outcome, label: str) -> Iterator[str]:
 
 
 def _remarks(outcome: Outcome, label: str) -> Iterator[str]:
-    yield from outcome.remarks
     for each in outcome.grades:
         student = full_name(each.student) + label
         if each.override is not None or isinstance(each, GradedElsewhere):
@@ -174,6 +171,7 @@ def _with_details(heading: str, lines: Sequence[str]) -> str:
 
 
 def _question_to_decide(grade: Grade) -> str:
-    """Return the number of a grade's first open question, or "" if all are open."""
-    numbers = [n for n, mark in enumerate(grade.marks, 1) if mark.question in grade.open_questions]
-    return str(numbers[0]) if 0 < len(numbers) < len(grade.marks) else ""
+    """Return the number of a question whose points would settle a hold, or "" for the total."""
+    held = {each.question for each in grade.holds if not _is_for_words(grade, each.question)}
+    numbers = [n for n, mark in enumerate(grade.marks, 1) if mark.question in held]
+    return str(numbers[0]) if numbers and "" not in held else ""

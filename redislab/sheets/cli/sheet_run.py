@@ -8,9 +8,10 @@ from redislab.sheets.cli.console import plural
 from redislab.sheets.cli.report import Outcome
 from redislab.sheets.grader import gradebook
 from redislab.sheets.grader.grades import GradedElsewhere
-from redislab.sheets.grader.old_records import add_old_grades
-from redislab.sheets.grader.results import finalize_grades, named_in, versions_of
+from redislab.sheets.grader.old_records import add_old_grades, still_standing
+from redislab.sheets.grader.results import Version, finalize_grades, named_in, versions_of
 from redislab.sheets.grader.words import WordsTable, rewritten_answers
+from redislab.sheets.handout import stamps
 from redislab.sheets.handout.outputs import handed_out_edition
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import ClassListError, Roster
@@ -69,18 +70,23 @@ class SheetRun:
         if batch.error:
             raise ValueError(batch.error)
         self._old = add_old_grades(batch, shelf, students, overrides)
-        self.students = students or named_in(batch, (x.grade.student for x in self._old))
+        self.students = students or named_in(batch, (x.version.grade.student for x in self._old))
         if overrides is not None:
-            overrides.check(batch, self.students)
+            stamped = {task.work.stamp for task in batch.tasks}
+            moved = (stamps.first_moved(each, own, key) for each in stamped) if own else ()
+            overrides.check(batch, self.students, min(filter(None, moved), default=None))
         shelf.note_owners(batch.tasks)
         shelf.has_overrides = bool(overrides and any(x.sheet == sheet for x in overrides.rows))
         self.export = self._export([])
-        self.outcome, self.versions = Outcome(batch), self._old
+        self.outcome = Outcome(batch)
+        self.versions: list[Version] = []
 
     def settle(self, graded: Iterable[Grade], words: WordsTable | None) -> None:
         """Compute the class's grades, given one for each of the batch's notebooks."""
         batch, overrides = self.batch, self._overrides
-        self.versions = [*versions_of(batch, graded), *self._old]
+        self.versions = versions_of(batch, graded)
+        old = still_standing(self._old, self.versions, self.shelf)
+        self.versions += old
         if words is not None:
             self.versions = [words.apply(each) for each in self.versions]
         rewritten = (
@@ -94,9 +100,9 @@ class SheetRun:
             if written := self.shelf.written.get(normalize_id(grade.student.id)):
                 self.outcome.earlier[grade.student] = written[-1][0]
         self.outcome.warnings = [*self._about_overrides(rewritten), *self._about_edits()]
-        if self._old:
-            self.outcome.remarks.append(
-                f"{plural(len(self._old), 'notebook')} of sheet {batch.sheet} kept the points of"
+        if count := sum(not each.replaced for each in old):
+            self.outcome.warnings.append(
+                f"{plural(count, 'notebook')} of sheet {batch.sheet} kept the points of"
                 " version 2.0, which stored no hand-ins. To grade them anew, name their files once."
             )
 
@@ -141,6 +147,13 @@ class SheetRun:
             ) + "".join(
                 f"\n      {full_name(student)} has {cell}, but earned {points[student]}"
                 for student, cell in edits.items()
+            )
+
+        if self.export and self.export.reverted:
+            names = ", ".join(map(full_name, self.export.reverted))
+            yield (
+                f"The class list has points of sheet {self.batch.sheet} that an earlier run has"
+                f" replaced already, for {names}. If you set them by hand, add an override."
             )
 
     def _about_overrides(self, rewritten: dict[str, set[str]]) -> Iterable[str]:

@@ -8,7 +8,7 @@ import csv
 import io
 import re
 import unicodedata
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from redislab.sheets.grader.grades import as_text
@@ -52,17 +52,20 @@ class Export:
         data: Its content.
         notes: What the instructor should know about it.
         edits: The exported cells that were set by hand and differ from the points, by student.
+        reverted: The students whose cell has points that a later run has replaced. Either those
+            weren't imported, or somebody has set the cell back.
         excused: The students whom the export shows as excused.
     """
 
     data: bytes
     notes: tuple[str, ...]
     edits: Mapping[Student, str]
+    reverted: Sequence[Student]
     excused: Sequence[Student]
 
 
-type Written = Mapping[str, Collection[tuple[float, float]]]
-"""The points that were written for each normalized student ID, and what they were out of."""
+type Written = Mapping[str, Sequence[tuple[float, float]]]
+"""The points that were written for each normalized ID, oldest first, and what they were out of."""
 
 
 def export(
@@ -97,7 +100,7 @@ def export(
         Format.PLAIN: _export_plain,
     }[roster.layout.format]
     data = write(draft)
-    return Export(data, tuple(draft.notes), draft.edits, draft.excused)
+    return Export(data, tuple(draft.notes), draft.edits, draft.reverted, draft.excused)
 
 
 class _Draft:
@@ -115,6 +118,7 @@ class _Draft:
         self.roster, self.layout = roster, roster.layout
         self.possible, self.points, self.written = possible, points, written
         self.edits: dict[Student, str] = {}
+        self.reverted: list[Student] = []
         self.excused: list[Student] = []
         by_line = {row.line: row for row in self.layout.rows}
         self.rows = [by_line[each.row] for each in roster.students]
@@ -147,10 +151,10 @@ class _Draft:
             earned = self.points.get(student.id)
             kept = old.replace(",", ".") if re.fullmatch(r"\d+,\d+", old) else old or blank
             cell = kept if earned is None else _format_points(earned * factor)
-            ours = {
+            ours = [
                 float(_format_points(points * maximum / possible if maximum else points))
                 for points, possible in self.written.get(normalize_id(student.id), ())
-            }
+            ]
             if earned is None:
                 unchanged += [] if old_number is None else [student]
             elif normalize_heading(old) in _EXCUSED_MARKERS:
@@ -159,6 +163,7 @@ class _Draft:
             elif old not in {"", "-"} and old_number != float(cell):
                 if old_number in ours:
                     replaced.append(f"{student} ({old} -> {cell})")
+                    self.reverted += [student] * (old_number != ours[-1])
                 else:
                     self.edits[student], cell = old, kept
             cells.append(cell)

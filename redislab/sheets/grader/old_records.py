@@ -3,9 +3,11 @@
 That version kept no hand-ins, but a hidden file of grades beside the table.
 """
 
+import hashlib
 import json
+from collections import Counter
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -55,33 +57,56 @@ def adopt(shelf: Shelf, records: Iterable[Any]) -> None:
             shelf.note_written(_grade(x["grade"]) for x in entries if not x["grade"]["held"])
 
 
+@dataclass(frozen=True)
+class OldGrade:
+    """A recorded grade whose notebook may not be stored yet.
+
+    Attributes:
+        version: The grade.
+        id: What stands for it in `Shelf.superseded`.
+        has_files: Whether files with the names of its notebooks are stored.
+    """
+
+    version: Version
+    id: str
+    has_files: bool
+
+
 def add_old_grades(
     batch: SubmissionBatch, shelf: Shelf, students: Sequence[Student], overrides: Overrides | None
-) -> list[Version]:
-    """Return the grades whose notebooks aren't stored, and add their holds to the batch."""
-    rows = [row for row in overrides.rows if row.sheet == batch.sheet] if overrides else []
-    stored = ["/".join(file.parts) for file in shelf.files]
+) -> list[OldGrade]:
+    """Return the recorded grades that still count, and add the records' holds to the batch."""
+    rows = overrides.rows if overrides else []
+    rows = [row for row in rows if row.sheet == batch.sheet and not row.version]
+    stored = {file.parts[-1] for file in shelf.files}
     by_id = {normalize_id(each.id): each for each in students}
-    owners, versions = Owners(students), {}
+    handed_in = Counter(normalize_id(task.student.id) for task in batch.tasks)
+    owners, found = Owners(students), {}
 
     def is_stored(name: str) -> bool:
-        return any(f"/{x}".endswith(f"/{name}") or f"/{name}".endswith(f"/{x}") for x in stored)
+        return name.rpartition("/")[2] in stored
 
     for record in shelf.old_records:
-        for each in record["unmatched"]:
-            if not is_stored(each["name"]) and not any(x.names(each["name"]) for x in rows):
-                batch.unmatched.append(each["name"])
-                batch.flags.append(
-                    Flag(None, "an unmatched file may be theirs", "if missing", quiet=True)
-                )
+        for name in (each["name"] for each in record["unmatched"]):
+            if not is_stored(name) and not any(row.names(name) for row in rows):
+                batch.unmatched.append(name)
+                batch.flags.append(Flag(None, f"{name} may be theirs", "if missing", quiet=True))
         is_complete = all(map(is_stored, record["files"]))
         for key, entry in record["entries"].items():
             grade = _grade(entry["before_overrides"])
             student = by_id.get(key) if students else grade.student
-            is_given_away = any(
-                x.names(grade.file) and normalize_id(x.student) != key for x in rows
-            )
-            if student is None or is_given_away or (grade.file and is_stored(grade.file)):
+            others = (row for row in rows if normalize_id(row.student) != key)
+            if student is None or any(row.names(grade.file) for row in others):
+                continue
+            id_ = hashlib.sha256(ascii([key, grade.file, _answers(grade)]).encode()).hexdigest()
+            # The reported grade alone has the hold for a rival version from another run.
+            known = entry["before_overrides"]["decisions"]
+            rivals = [each for each in entry["grade"]["decisions"] if each not in known]
+            if handed_in[key] > len(entry["files"]):
+                shelf.superseded.add(f"{id_} rival")
+            if entry["files"] and f"{id_} rival" not in shelf.superseded:
+                batch.flags += [Flag(student, f"in version 2.0, {x}", "always") for x in rivals]
+            if id_ in shelf.superseded:
                 continue
             if not entry["files"]:
                 holds = () if is_complete else grade.holds
@@ -92,8 +117,28 @@ def add_old_grades(
                 batch.unmatched.append(grade.file)
             else:
                 version = _version(batch, entry, replace(grade, student=student))
-                versions[key, grade.file, grade.points] = version
-    return list(versions.values())
+                found[id_] = OldGrade(version, id_, all(map(is_stored, entry["files"])))
+    return list(found.values())
+
+
+def still_standing(old: Iterable[OldGrade], new: Sequence[Version], shelf: Shelf) -> list[Version]:
+    """Return the recorded grades whose notebooks aren't among the new ones, and note the others.
+
+    A record has no checksum, and a resubmission may have the same name. So the answers decide.
+    """
+    standing = []
+    for each in old:
+        grade = each.version.grade
+        own = (_answers(x.grade) for x in new if x.grade.student == grade.student)
+        if each.has_files and any(x.items() <= _answers(grade).items() for x in own):
+            shelf.superseded.add(each.id)
+        else:
+            standing.append(each.version)
+    return standing
+
+
+def _answers(grade: Grade) -> dict[str, str]:
+    return {mark.question: " ".join(mark.answer.split()) for mark in grade.marks}
 
 
 def _version(batch: SubmissionBatch, entry: dict[str, Any], grade: Grade) -> Version:
@@ -109,7 +154,8 @@ def _version(batch: SubmissionBatch, entry: dict[str, Any], grade: Grade) -> Ver
         for x in grade.marks
     )
     is_old = is_replaced(attempt, (task.attempt for task in batch.tasks))
-    return Version(replace(grade, marks=marks), is_old, grade.file in entry["assigned"])
+    named = replace(grade, marks=marks, file=f"{grade.file} (as version 2.0 saw it)")
+    return Version(named, is_old, grade.file in entry["assigned"])
 
 
 def _grade(stored: dict[str, Any]) -> Grade:

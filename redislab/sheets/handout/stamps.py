@@ -43,6 +43,13 @@ def changes(stamp: str, sheet: OwnSheet, key: str) -> tuple[list[str], bool]:
     return found, True
 
 
+def first_moved(stamp: str, sheet: OwnSheet, key: str) -> int | None:
+    """Return the first number that was another question's in the version with this stamp."""
+    before = stamp.split(".")[:-1] if is_genuine(stamp, sheet, key) else []
+    pairs = enumerate(zip(before, _checksums(sheet, key).values(), strict=False), 1)
+    return next((number for number, (a, b) in pairs if a[:_DIGITS] != b[:_DIGITS]), None)
+
+
 def _checksums(sheet: OwnSheet, key: str) -> dict[str, str]:
     """Return, by a label for messages, the checksums of each question's numbers and its whole."""
     parts: list[tuple[str, object, object]] = [(str(x), str(x), "") for x in sheet.references]

@@ -83,7 +83,7 @@ class File:
         lost: Whether the file may contain a sheet that could not be read.
         solutions: Whether the file is the instructor's edition of a sheet.
         digest: The checksum of its content, or "" if it wasn't read.
-        source: The name of the folder or zip file that `grade` was given, or "".
+        source: The name of the folder or zip file that `parts` start in.
         shared: The folders around all files of that download, which name no sender.
         encoding: The `--encoding` that it was read with.
         is_given: Whether this run was given the file, and hasn't only found it in the store.
@@ -160,7 +160,7 @@ def collect(
                 raise ValueError(f"cannot grade {source}: {found[0].reason}")
         else:
             found = reader.read_file(source, reader.decode_path(os.fsencode(source.name)), 0, None)
-            around = ""
+            around = source.resolve().parent.name
     shared = set.intersection(*({*x.parts[:-1]} for x in found)) if len(found) > 1 else ()
     return with_unique_names(
         replace(each, source=around, shared=tuple(sorted(shared)), encoding=encoding)

@@ -214,7 +214,10 @@ class _Matcher:
             self.batch.strays[file.name] = reason
             self.batch.unmatched.append(file.name)
             # The overrides may be from that other term too, so their points settle nothing.
-            text = f"{file.name} was not graded: {reason}. For a new term, start in a new folder"
+            text = (
+                f"{file.name} was not graded: {reason}. If that is the same person, assign the file"
+                " to them. For a new term, start in a new folder"
+            )
             self.batch.flags.append(Flag(successor, text, "even if decided"))
         return file.name in self.batch.strays
 

@@ -142,7 +142,13 @@ class Overrides:
             candidates = [f for f in versions if f.work is None or f.work.sheet == sheet]
             if row.student == NO_STUDENT and not _matching_paths(row.file, candidates):
                 candidates = versions
-            places = _matching_paths(row.file, candidates)
+            if len(row.file) > 1 and not _matching_paths(row.file, candidates):
+                # The path may begin with the folder that `grade` was given.
+                candidates = [file for file in candidates if file.source in row.file[:-1]]
+                starts = {row.file[row.file.index(file.source) + 1 :] for file in candidates}
+                places = [x for x in starts if x in _matching_paths(x, candidates)]
+            else:
+                places = _matching_paths(row.file, candidates)
             name = "/".join(row.file) + (row.version and f" #{row.version}")
             if not places:
                 if not any(map(row.names, self.earlier_files.get(sheet, ()))):
@@ -168,8 +174,12 @@ class Overrides:
         self._table.reject(problems)
         return found
 
-    def check(self, batch: SubmissionBatch, students: Iterable[Student]) -> None:
+    def check(
+        self, batch: SubmissionBatch, students: Iterable[Student], first_moved: int | None = None
+    ) -> None:
         """Check the points of the students who get a grade, before any notebook runs.
+
+        From the number `first_moved` on, the questions aren't those that the students had there.
 
         Raises:
             TableError: A row names no question, has too many points, or repeats another.
@@ -194,6 +204,11 @@ class Overrides:
             first = row.row if row.points is None else seen.setdefault((student, question), row.row)
             if first != row.row:
                 problems.append((row.row, f"row {first} already sets these points"))
+            names = list(batch.questions)
+            is_number = question and row.question.casefold() != question.casefold()
+            if is_number and first_moved and names.index(question) + 1 >= first_moved:
+                advice = f"write the question's name, one of {', '.join(names)}"
+                problems.append((row.row, f"the numbers have changed since the handout: {advice}"))
             if student not in graded:
                 problems.append((row.row, f"{row.student} handed in nothing: add --students"))
         self._table.reject(problems)
@@ -239,6 +254,8 @@ class Overrides:
                 grade = _with_question(grade, row, marks, at, points)
             else:
                 points = _within(grade.points + (row.add or 0), grade.possible)
+                if grade.is_missing and points == grade.points:
+                    continue
                 adjustment = grade.adjustment + points - grade.points
                 grade = replace(_with_total_note(grade, row, points), adjustment=adjustment)
         return grade

@@ -38,6 +38,7 @@ class Shelf:
             The latest are last.
         has_overrides: Whether the last run had overrides for this sheet.
         old_records: What version 2.0 recorded about the sheet (`grader/old_records.py`).
+        superseded: The parts of that which stored hand-ins have replaced.
     """
 
     sheet: str
@@ -45,19 +46,18 @@ class Shelf:
     written: dict[str, list[tuple[float, float]]] = field(default_factory=dict)
     has_overrides: bool = False
     old_records: list[Any] = field(default_factory=list)
+    superseded: set[str] = field(default_factory=set)
 
     def add(self, files: Iterable[File]) -> None:
-        """Add hand-ins. One that is there already keeps its student."""
+        """Add hand-ins. One that is there already keeps its student and its source."""
         known = {(each.parts, each.version): each for each in self.files}
         arrivals = {each.version: each.arrival for each in self.files}
         run = 1 + max((max(each.runs) for each in self.files), default=0)
         new, now = [], time.strftime("%Y-%m-%d %H:%M:%S")
         for file in files:
-            old = known.get((file.parts, file.version))
-            owner, runs = (old.owner, (*old.runs, run)) if old else (None, (run,))
-            new.append(
-                replace(file, owner=owner, runs=runs, arrival=arrivals.get(file.version, now))
-            )
+            old = known.get((file.parts, file.version)) or replace(file, runs=())
+            kept = replace(file, owner=old.owner, source=old.source, runs=(*old.runs, run))
+            new.append(replace(kept, arrival=arrivals.get(file.version, now)))
         self.files = with_unique_names([*self.files, *new])
 
     def note_owners(self, tasks: Iterable[Task]) -> None:
@@ -111,7 +111,8 @@ class Store:
             if stored["format"] <= FORMAT_VERSION:
                 files = with_unique_names(map(self._file, stored["files"]))
                 written = {x: [(a, b) for a, b in y] for x, y in stored["written"].items()}
-                return Shelf(sheet, files, written, stored["has_overrides"], stored["old_records"])
+                old = stored["old_records"], set(stored["superseded"])
+                return Shelf(sheet, files, written, stored["has_overrides"], *old)
         except ValueError, LookupError, TypeError, AttributeError:
             raise ValueError(
                 f"the stored hand-ins of sheet {sheet} are damaged: restore {self.root} from a"
@@ -137,6 +138,7 @@ class Store:
             "written": shelf.written,
             "has_overrides": shelf.has_overrides,
             "old_records": shelf.old_records,
+            "superseded": sorted(shelf.superseded),
         }
         privacy.replace_file(self._index(shelf.sheet), json.dumps(stored).encode() + b"\n")
 

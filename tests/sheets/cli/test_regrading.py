@@ -171,9 +171,19 @@ class TestLateRun:
     def test_our_own_zero_gives_way_in_every_later_export(self, grade):
         grade("in")
         export("2", "0", "0")
-        for source in ("late", "late", "in"):
-            assert "Nothing needs your attention" in grade(source)
+        assert "Nothing needs your attention" in grade("late")
+        for source in ("late", "in"):
+            assert "for 42 Ben Roy. If you set them by hand" in grade(source)
             assert points() == ["2", "1", "0"]
+
+    @pytest.mark.parametrize("source", ["mail", "mail/x.ipynb", "."])
+    def test_an_override_may_name_the_folder_that_was_given(self, grade, source):
+        write_files(Path("mail"), {"x.ipynb": notebook_json("43", "# worth 2")})
+        shutil.rmtree("in")
+        override("41,5,,,mail/x.ipynb,Sent by email")
+        grade(source)
+        grade("late")
+        assert points()[:2] == ["2", "1"]
 
     def test_a_student_without_a_notebook_keeps_the_gradebooks_points(self, grade):
         export("", "", "6")

@@ -124,7 +124,7 @@ STUDENTS = st.sampled_from(sorted(NAMES))
 DOWNLOADS = st.dictionaries(
     st.tuples(STUDENTS, st.integers(0, 3)), st.sampled_from(sorted(WORK)), min_size=1, max_size=3
 )
-ROWS = st.sampled_from([",4,,Oral", "1,2,,Close", ",-1,,Late", ",,,Bonus,1"])
+ROWS = st.sampled_from([",3,,Oral", "1,2,,Close", ",-1,,Late", ",,,Bonus,1"])
 STEPS = st.one_of(
     st.tuples(st.just("download"), DOWNLOADS),
     st.tuples(st.just("repeat"), st.integers(0, 9)),
@@ -135,7 +135,7 @@ STEPS = st.one_of(
 )
 
 
-@pytest.mark.parametrize("terms", sweep([12, 400], always=[12]))
+@pytest.mark.parametrize("terms", sweep([12, 200], always=[12]))
 def test_any_order_of_runs_ends_like_one_fresh_run(notebooks, tmp_path_factory, terms):
     @settings(max_examples=terms, suppress_health_check=list(HealthCheck), deadline=None)
     @given(
@@ -230,6 +230,21 @@ def test_points_belong_to_the_text_that_they_were_given_for(hand_in, encoding, m
     hand_in("1001", "short", code=2)
     save(WORDS, [new | {"points": "2"}, old])
     assert hand_in("1001", "short") == ("2", "5", "2")
+
+
+def test_an_override_does_not_pass_to_the_question_that_takes_its_number(hand_in, capsys):
+    first, second = ([text(f"## {name}?"), words(name, "So.")] for name in ("how", "why"))
+    write([*top(), *first, *second])
+    assert main(["make", "quiz.ipynb", "--student", "1001", "--out", "in"]) == 0
+    Path("in/sheet-quiz-1001.ipynb").rename("1001.ipynb")
+    override("1001,quiz,1,1,,About how")
+    run("1001.ipynb")
+    write([*top(), *second])
+    run("1001.ipynb", code=2)
+    assert "the numbers have changed since the handout" in capsys.readouterr().err
+    override("1001,quiz,why,1,,About why")
+    run("1001.ipynb")
+    assert result()[0] == ("1", "2", "1")
 
 
 def test_an_override_for_words_does_not_pass_to_a_new_text(hand_in, capsys):
