@@ -6,35 +6,35 @@ A fault needs a client that has met it, unless the test has read its counts and 
 from __future__ import annotations
 
 import os
-from collections import Counter
 from collections.abc import Collection
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from redislab.deployment.newer_servers import server_advice
 from redislab.labs.core.faults.counts import FaultCounts, Scope
-from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT, FaultType
+from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT
 from redislab.labs.internals import Internals
 
 if TYPE_CHECKING:
     from redislab.labs.core.faults.ledger import Injection
     from redislab.labs.lab import Lab
-    from redislab.worlds.meter import Item
 
 _PARTITIONS = frozenset({"faults.partition", "faults.partition_sentinels"})
-# With these commands, a client asks where a master is now.
-_LOOKUPS = frozenset({"SENTINEL", "CLUSTER"})
 
 _UNUSED = "no client used the lab at all."
 _UNUSED_SINCE = "no client used the lab after it began. Call the application then, and wait for it."
-_NO_CONNECTION = (
-    "no connection to {node} was open before the {method}, so clients only saw the result. Let the"
-    " application send a request first and keep its connection, or send one during the fault."
+_NO_REQUEST = (
+    "no request came before the {method}, so clients only saw the result. Let the"
+    " application send a request first, or send one during the fault."
 )
 _NO_RETURN = (
-    "it broke a connection to {node}, but no client came back there or to a replica. Let the"
-    " application use that server again."
+    "no client connected to {node} or to a replica after it began. Let the application use that"
+    " server again."
 )
+_NO_REPLICATION = (
+    "nothing was written, so the replicas missed nothing. Let the application write during the"
+    " fault."
+)
+_NO_KEYS = "the cache was empty already. Let the application fill it first."
 _NO_WRITE = (
     "no write was refused, and reads still work. Let the application write during the fault."
 )
@@ -65,7 +65,9 @@ class Evidence:
     def __init__(self, lab: Lab) -> None:
         self._lab, self._injector = lab, Internals(lab).injector
         lab.backend.relay_all_clients()
+        self._injector.settle()  # what an earlier test has sent is not this one's
         self._traffic, self._first = lab.faults.traffic, len(lab.faults.history)
+        self._injector.watched_from = self._traffic
         self._events = len(lab.journal.events)
         self._later_commands = lab.backend.later_commands
         self._later_commands.clear()
@@ -154,68 +156,32 @@ class Evidence:
     def _was_met(self, fault: Injection) -> bool:
         if fault.scope is None:  # the lab's own methods, such as `kill`, have no counts
             return self._is_used_since(fault.traffic)
-        return self._injector.was_met(fault) or has_met_effects(
-            FAULT_TYPES[fault.name],
-            fault.scope,
-            self._injector.seen_during(fault),
-            self._injector.seen_during(replace(fault, ended=None)),
-            was_in_use=fault.traffic != self._traffic,
-        )
+        return self._injector.was_met(fault)
 
     def _cause(self, fault: Injection) -> str:
         if not self._is_used_since(self._traffic):
             return _UNUSED
         if not self._is_used_since(fault.traffic):
             return _UNUSED_SINCE
-        row = FAULT_TYPES[fault.name]
-        return _cause_despite_traffic(row, self._injector.counts(fault)).format(
-            method=row.method,
+        if fault.is_void:
+            return _NO_KEYS
+        return _cause_despite_traffic(fault, self._injector.counts(fault)).format(
+            method=FAULT_TYPES[fault.name].method,
             node=fault.node if fault.node in (fault.scope or Scope(())).nodes else "the servers",
         )
 
 
-def has_met_effects(
-    row: FaultType, scope: Scope, during: Counter[Item], since: Counter[Item], *, was_in_use: bool
-) -> bool:
-    """Return whether a client has met a fault in a way that the fault's own counts can miss.
-
-    Timing decides whether they do, so a test's outcome must not depend on them alone.
-
-    Args:
-        row: The fault's type.
-        scope: Where it acts.
-        during: What clients did while it lasted.
-        since: What they have done since it began.
-        was_in_use: Whether a client had used the lab before it began.
-    """
-    if "ASK" in row.errors:  # the slots stay where they have moved
-        return any((x.kind, x.detail) == ("error", "MOVED") for x in since)
-    if "broken_connections" not in row.evidence:
-        return False
-    broken, closed, opened = (
-        sum(count for x, count in since.items() if x.kind == kind and x.node in scope.nodes)
-        for kind in ("broken", "closed", "connection")
-    )
-    # A client may come back after the fault, and one that follows Sentinel's events may close its
-    # old connection before the node does.
-    has_left = broken or closed > opened
-    shard = {*scope.nodes, *scope.replicas}
-    if has_left and any(x.kind == "connection" and x.node in shard for x in since):
-        return True
-    # Nobody can count what a dead node's own address refuses, but such a client asks for the
-    # master. Only after a crash does a new client get the dead node as the answer.
-    has_asked = any(x.kind == "command" and x.detail in _LOOKUPS for x in during)
-    return has_asked and (was_in_use or row.method == "crash")
-
-
-def _cause_despite_traffic(row: FaultType, counts: FaultCounts) -> str:
+def _cause_despite_traffic(fault: Injection, counts: FaultCounts) -> str:
+    row = FAULT_TYPES[fault.name]
     if row.method in _CAUSES:
         return _CAUSES[row.method]
+    if fault.scope is not None and fault.scope.is_at_replication:
+        return _NO_REPLICATION
+    if "broken_connections" in row.evidence and not fault.was_in_use:
+        return _NO_REQUEST
     if "refused" in row.evidence and counts.commands:
         return _NO_WRITE
-    if "broken_connections" in row.evidence:
-        return _NO_RETURN if counts.broken_connections else _NO_CONNECTION
-    return _NO_COMMAND
+    return _NO_RETURN if "broken_connections" in row.evidence else _NO_COMMAND
 
 
 def _call(fault: Injection) -> str:

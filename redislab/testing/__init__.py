@@ -6,8 +6,8 @@ top-level `conftest.py`. There is no entry point, so installing redislab changes
 Begin with `fixtures.py`, whose faults are those of `redislab.deployment`. `session.py` gives each
 test its lab, and keeps the URL for the whole run. `options.py` adds the command-line options and
 reports the seed of a failure, with the command from `reproduce.py`. `report.py` fails a test that
-proves nothing. `variables.py` stops a run that could reach a real server, and `environment.py` one
-in whose process no lab can run.
+proves nothing, through `verdict.py`. `early_start.py`, `variables.py` and `own_url.py` keep tests
+from a real server, and `environment.py` stops a run in whose process no lab can run.
 `notebook.py` runs pytest on functions that were defined in cells, and `mistakes.py` helps exercises
 name a wrong line.
 
@@ -28,9 +28,12 @@ __all__ = [
 pytest_plugins = [
     "redislab.testing.options",
     "redislab.testing.environment",
+    "redislab.testing.verdict",
     "redislab.testing.report",
     "redislab.testing.variables",
     "redislab.testing.session",
+    "redislab.testing.own_url",
+    "redislab.testing.early_start",
     "redislab.testing.fixtures",
     "redislab.testing.race_fixtures",
 ]
@@ -39,9 +42,9 @@ pytest_plugins = [
 class NoEvidenceWarning(UserWarning):
     """A test would pass, but what it was meant to try never happened, so the test fails.
 
-    That is a fault that no client met, a search that didn't finish, or a command that the lab
-    rejected because it follows Redis 7.0. Only a filter that names the warning lets the test pass,
-    such as `@pytest.mark.filterwarnings("ignore::redislab.testing.NoEvidenceWarning")`.
+    That is a fault that was never called or met, a search that didn't finish, or a command that
+    the lab rejected because it follows Redis 7.0. Only a filter that names the warning lets the
+    test pass, such as `@pytest.mark.filterwarnings("ignore::redislab.testing.NoEvidenceWarning")`.
     """
 
 

@@ -44,7 +44,7 @@ import pytest
 
 import redislab.worlds.clock  # noqa: F401 - it must load before a test starts freezegun
 from redislab.labs.core.faults.table import COMMAND_FAULTS, FaultType
-from redislab.testing import options, session
+from redislab.testing import options, report, session
 
 if TYPE_CHECKING:
     import redis
@@ -135,14 +135,14 @@ def redis_faults(request: pytest.FixtureRequest, redis_lab: SentinelLab) -> Faul
 
 
 def _fault_fixture(row: FaultType) -> object:
-    def fault(redis_faults: Faults) -> Callable[..., Fault]:
+    def fault(request: pytest.FixtureRequest, redis_faults: Faults) -> Callable[..., Fault]:
         method: Callable[..., Fault] = getattr(redis_faults, row.method)
-        return method
+        return report.expecting_call(request.node, method)
 
     def fault_at_url(
-        redis_faults: Faults, _redislab_deployment: Deployment
+        request: pytest.FixtureRequest, redis_faults: Faults, _redislab_deployment: Deployment
     ) -> Callable[..., Fault]:
-        return fault(redis_faults)
+        return fault(request, redis_faults)
 
     function = fault_at_url if row.needs_url else fault
     function.__name__ = function.__qualname__ = row.method

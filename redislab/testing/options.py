@@ -39,7 +39,7 @@ FOLDER_VARIABLE = "REDISLAB_PYTEST_FOLDER"
 HAS_SEED = pytest.StashKey[None]()
 """Marks a test that has got its seed. `fixturenames` lacks what a test requests at run time."""
 
-_SEED_FIXTURE = "lab_seed"
+SEED_FIXTURE = "lab_seed"
 _SEED_PROPERTY = "redislab_seed"
 _RERUN_PROPERTY = "redislab_rerun"
 _REAL_TIME_PROPERTY = "redislab_real_time"
@@ -50,7 +50,7 @@ _START_FOLDER = pytest.StashKey[Path]()
 def seed_of(item: pytest.Item) -> int:
     """Return the seed of a test."""
     parameters = getattr(getattr(item, "callspec", None), "params", {})
-    return int(parameters.get(_SEED_FIXTURE, item.config.getoption("redislab_seed")))
+    return int(parameters.get(SEED_FIXTURE, item.config.getoption("redislab_seed")))
 
 
 def world_of(config: pytest.Config) -> WorldName:
@@ -191,14 +191,14 @@ def pytest_xdist_setupnodes(config: pytest.Config, specs: Iterable[Any]) -> None
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Make one test for each seed, unless the test has chosen its own seeds."""
     first, count = map(metafunc.config.getoption, ("redislab_seed", "redislab_seeds"))
-    if count is None or _SEED_FIXTURE not in metafunc.fixturenames:
+    if count is None or SEED_FIXTURE not in metafunc.fixturenames:
         return
     for marker in metafunc.definition.iter_markers("parametrize"):
         names = marker.args[0] if marker.args else marker.kwargs["argnames"]
-        if _SEED_FIXTURE in (names.replace(",", " ").split() if isinstance(names, str) else names):
+        if SEED_FIXTURE in (names.replace(",", " ").split() if isinstance(names, str) else names):
             return
     seeds = range(first, first + count)
-    metafunc.parametrize(_SEED_FIXTURE, seeds, indirect=True, ids="seed{}".format)
+    metafunc.parametrize(SEED_FIXTURE, seeds, indirect=True, ids="seed{}".format)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -207,7 +207,7 @@ def pytest_runtest_makereport(
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Attach the seed and the arguments to a failure, as properties, which xdist passes on."""
     report = yield
-    has_seed = HAS_SEED in item.stash or _SEED_FIXTURE in getattr(item, "fixturenames", ())
+    has_seed = HAS_SEED in item.stash or SEED_FIXTURE in getattr(item, "fixturenames", ())
     if report.failed and has_seed:
         report.user_properties += [
             (_SEED_PROPERTY, seed_of(item)),

@@ -15,14 +15,13 @@ PYTEST_DONT_REWRITE, as in the package.
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from redislab.testing import IncompleteSearchWarning, InconclusiveSearchWarning
-from redislab.testing.report import with_exception
+from redislab.testing.verdict import fail_unless_allowed
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment
@@ -30,7 +29,9 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture
-def find_race(redis_lab: object, _redislab_deployment: Deployment) -> Callable[..., RaceResult]:
+def find_race(
+    request: pytest.FixtureRequest, redis_lab: object, _redislab_deployment: Deployment
+) -> Callable[..., RaceResult]:
     """Return `find_race(*actors, check, setup=None, order=None, raises=True, **limits)`.
 
     It fails the test with the shortest failing order, and also if it hasn't tried every order or
@@ -42,14 +43,14 @@ def find_race(redis_lab: object, _redislab_deployment: Deployment) -> Callable[.
     def find(*actors: Callable[[], object], raises: bool = True, **options: Any) -> RaceResult:
         __tracebackhide__ = True
         result = races.find_race(_redislab_deployment, *actors, **options)
-        return _enforced(result) if raises else result
+        return _enforced(request.node, result) if raises else result
 
     return find
 
 
 @pytest.fixture
 def find_race_async(
-    redis_lab: object, _redislab_deployment: Deployment
+    request: pytest.FixtureRequest, redis_lab: object, _redislab_deployment: Deployment
 ) -> Callable[..., Awaitable[RaceResult]]:
     """Return `find_race` for an async test: await it, and async actors run on the test's loop."""
     from redislab import races
@@ -59,12 +60,12 @@ def find_race_async(
     ) -> RaceResult:
         __tracebackhide__ = True
         result = await races.find_race_async(_redislab_deployment, *actors, **options)
-        return _enforced(result) if raises else result
+        return _enforced(request.node, result) if raises else result
 
     return find
 
 
-def _enforced(result: RaceResult) -> RaceResult:
+def _enforced(item: pytest.Item, result: RaceResult) -> RaceResult:
     __tracebackhide__ = True
     result.raise_if_failed()
     for category, applies in (
@@ -72,5 +73,5 @@ def _enforced(result: RaceResult) -> RaceResult:
         (IncompleteSearchWarning, not result.is_complete),
     ):
         if applies:
-            warnings.warn(with_exception(repr(result), category), category, stacklevel=3)
+            fail_unless_allowed(item, repr(result), category)
     return result

@@ -5,25 +5,28 @@ PYTEST_DONT_REWRITE, as in the package.
 
 from __future__ import annotations
 
-import warnings
-from collections.abc import Generator
+import dis
+import inspect
+from collections.abc import Callable, Generator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from functools import wraps
+from typing import TYPE_CHECKING
 
 import pytest
 
+from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.testing import NoEvidenceWarning, options
 from redislab.testing.environment import patching_problem
-from redislab.testing.variables import ports_of
+from redislab.testing.verdict import fail_unless_allowed
 
 if TYPE_CHECKING:
     from redislab.deployment import Addresses
     from redislab.deployment.evidence import Evidence
     from redislab.labs.lab import Lab
 
-_SHADOWED = (
-    "Your own fixture redis_url hides redislab's, and leads to another server. Use redislab_url"
-    " instead, or return it from your fixture."
+_NEVER_CALLED = (
+    "The test has the fixture {name}, but never calls it, so nothing happened. Call {name}(), or"
+    " remove the fixture."
 )
 _NO_URL = (
     "The test never asked for the lab's URL. Give the application the fixture redislab_url or"
@@ -40,6 +43,7 @@ class _Watch:
 
 
 _WATCH = pytest.StashKey[_Watch]()
+_UNCALLED = pytest.StashKey[set[str]]()
 
 
 def watch(item: pytest.Item, lab: Lab, addresses: Addresses | None) -> None:
@@ -49,28 +53,26 @@ def watch(item: pytest.Item, lab: Lab, addresses: Addresses | None) -> None:
     item.stash[_WATCH] = _Watch(Evidence(lab), addresses)
 
 
-def with_exception(problem: str, category: type[NoEvidenceWarning]) -> str:
-    """Return a warning's text, which ends with the mark that allows it."""
-    mark = f'@pytest.mark.filterwarnings("ignore::redislab.testing.{category.__name__}")'
-    return f"{problem}\nTo let the test pass anyway: {mark}"
+def expecting_call[**P, T](item: pytest.Item, fault: Callable[P, T]) -> Callable[P, T]:
+    """Return a fault for a test to call. A call counts even if the lab refuses it."""
+    uncalled = item.stash.setdefault(_UNCALLED, set())
+    uncalled.add(fault.__name__)
 
+    @wraps(fault)
+    def call(*args: P.args, **kwargs: P.kwargs) -> T:
+        __tracebackhide__ = True
+        uncalled.discard(fault.__name__)
+        return fault(*args, **kwargs)
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_setup() -> Generator[None]:
-    """Make the warning an error for fixtures, too."""
-    _make_warning_an_error()
-    return (yield)
+    return call
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
     """After a test has passed, fail it if the lab had no part in that."""
-    if _is_shadowed(item):
-        _warn(item, _SHADOWED)  # before the test can write there
-    _make_warning_an_error()
     result = yield
     if _WATCH in item.stash and not patching_problem():
-        _warn(item, "\n".join(_problems(item, item.stash[_WATCH])))
+        fail_unless_allowed(item, "\n".join(_problems(item, item.stash[_WATCH])))
     return result
 
 
@@ -97,32 +99,25 @@ def pytest_runtest_makereport(
     return report
 
 
-def _make_warning_an_error() -> None:
-    """Let only the filters apply that name the warning or its text. pytest undoes this.
-
-    Many projects ignore all warnings, or every UserWarning, without meaning this one.
-    """
-    earlier: list[Any] = list(warnings.filters)
-    warnings.simplefilter("error", NoEvidenceWarning)
-    for action, text, category, module, line in reversed(earlier):
-        has_text = text is not None and not text.match("")
-        if has_text and issubclass(NoEvidenceWarning, category):
-            category = NoEvidenceWarning  # noqa: PLW2901 - other warnings keep their order
-        if issubclass(category, NoEvidenceWarning):
-            message, modules = (getattr(each, "pattern", "") for each in (text, module))
-            warnings.filterwarnings(action, message, category, modules, line)
-
-
-def _warn(item: pytest.Item, problem: str) -> None:
-    if problem:
-        _make_warning_an_error()  # the application may have added filters
-        text, line = with_exception(problem, NoEvidenceWarning), (item.location[1] or 0) + 1
-        warnings.warn_explicit(text, NoEvidenceWarning, str(item.path), line)
-
-
 def _problems(item: pytest.Item, seen: _Watch) -> list[str]:
     unmet = seen.evidence.unmet_faults(_why_unused(item, seen))
-    return [*unmet, *[_OWN_JUDGMENT] * bool(unmet), *_later_commands(seen.evidence)]
+    uncalled = [_NEVER_CALLED.format(name=each) for each in _uncalled(item, seen.evidence)]
+    return [*uncalled, *unmet, *[_OWN_JUDGMENT] * bool(unmet), *_later_commands(seen.evidence)]
+
+
+def _uncalled(item: pytest.Item, evidence: Evidence) -> list[str]:
+    """Return the faults' fixtures that a test names, and hasn't called."""
+    code = getattr(inspect.unwrap(getattr(item, "function", print)), "__code__", None)
+    if code is None:
+        return []
+    named = set(code.co_varnames[: code.co_argcount + code.co_kwonlyargcount])
+    named.update(name for mark in item.iter_markers("usefixtures") for name in mark.args)
+    if set(getattr(getattr(item, "callspec", None), "params", ())) - {options.SEED_FIXTURE}:
+        # Its parameters may choose among the faults that its code mentions, or choose none.
+        loads = (x.argval for x in dis.get_instructions(code) if x.opname.startswith("LOAD_"))
+        named -= {name for each in loads for name in (each if type(each) is tuple else [each])}
+    called = {FAULT_TYPES[each.name].method for each in evidence.faults}
+    return sorted((named & item.stash.get(_UNCALLED, set())) - called)
 
 
 def _later_commands(evidence: Evidence) -> list[str]:
@@ -138,17 +133,6 @@ def _why_unused(item: pytest.Item, seen: _Watch) -> str:
     if variables := dict(item.config.getoption("redislab_env")):
         return likely_cause(variables, "--redislab-env=NAME", has_tls=bool(seen.addresses.ca_file))
     return _UNUSED_URL
-
-
-def _is_shadowed(item: pytest.Item) -> bool:
-    """Return whether a test got the lab, and a `redis_url` that doesn't lead to it."""
-    fixtures = _fixtures(item)
-    has_lab = "redis_lab" in fixtures or item.config.getoption("redislab_env")
-    if not (has_lab and "redis_url" in fixtures and _WATCH in item.stash):
-        return False
-    addresses = item.stash[_WATCH].addresses
-    ports = ports_of(addresses) if addresses else ()
-    return not any(f":{port}" in str(fixtures["redis_url"]) for port in ports)
 
 
 def _fixtures(item: pytest.Item) -> dict[str, object]:

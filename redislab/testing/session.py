@@ -14,17 +14,13 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from redislab.deployment.options import ACCESS_ARGUMENTS, deployment_arguments
-from redislab.testing import environment, options, report, variables
+from redislab.testing import environment, options, report
 
 if TYPE_CHECKING:
-    from redislab.deployment import Deployment, Faults
+    from redislab.deployment import Addresses, Deployment, Faults
     from redislab.labs.lab import Lab
 
 _DOWN_AFTER_MS = 1000  # of a test's own lab; users' tests rely on its timing
-_TOO_LATE_MESSAGE = (
-    "--redislab-env needs `-p redislab.testing`, on the command line or in addopts. A conftest.py"
-    " loads the plugin too late: your application may already have read its usual address."
-)
 _SIMULATED_MESSAGE = (
     "this test already runs in a simulation, which has no address. Name redis_url among its"
     " arguments, so that it runs in the world 'live'"
@@ -69,6 +65,11 @@ def deployment_of(config: pytest.Config, settings: Any = None) -> Deployment:
         config.add_cleanup(lambda: environment.close_or_exit(config, deployment.close))
         config.stash[_SHARED] = _Shared(deployment, arguments, deployment.faults.traffic)
     return config.stash[_SHARED].deployment
+
+
+def addresses(config: pytest.Config) -> Addresses | None:
+    """Return the addresses of the run's deployment, if that has started."""
+    return config.stash[_SHARED].deployment.addresses if _SHARED in config.stash else None
 
 
 def prepare(item: pytest.Item) -> None:
@@ -127,29 +128,6 @@ def faults_for(item: pytest.Item, lab: Lab) -> Faults:
         if environment.refuse_if_patched not in faults.guards:
             faults.guards.append(environment.refuse_if_patched)
     return faults
-
-
-@pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None]:
-    """Set the variables of `--redislab-env` before any conftest.py or Django's settings load."""
-    settings = early_config.known_args_namespace
-    if settings.redislab_env:
-        from redislab.server.configuration.file import ConfigError
-        from redislab.worlds.base import WorldError
-
-        try:
-            deployment = deployment_of(early_config, settings)
-        except (WorldError, ValueError, OSError, ConfigError) as failure:
-            lines = [str(failure), *getattr(failure, "__notes__", ())]
-            raise pytest.UsageError("\n".join(lines)) from None
-        variables.export(early_config, settings.redislab_env, deployment)
-    return (yield)
-
-
-def pytest_configure(config: pytest.Config) -> None:
-    """Refuse `--redislab-env` if it came too late, or the tests might write to a real server."""
-    if config.getoption("redislab_env") and _SHARED not in config.stash:
-        raise pytest.UsageError(_TOO_LATE_MESSAGE)
 
 
 def pytest_report_header(config: pytest.Config) -> list[str]:

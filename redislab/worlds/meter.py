@@ -13,7 +13,15 @@ from redislab.wire.requests import ProtocolError, RequestParser
 
 Sender = Literal["client", "proxy"]
 Kind = Literal[
-    "command", "error", "message", "connection", "refused connection", "broken", "closed", "waiting"
+    "command",
+    "error",
+    "message",
+    "connection",
+    "refused connection",
+    "broken",
+    "interrupted",
+    "closed",
+    "waiting",
 ]
 
 WAITING, SUBSCRIBED = "WAITING", "SUBSCRIBED"
@@ -28,7 +36,7 @@ class Item(NamedTuple):
         sender: Who has opened the connection. A proxy's connections carry its clients' commands.
         node: Where it leads.
         kind: What has happened. A connection is "broken" by the node, and "closed" by the sender.
-            A "message" is data for a subscriber.
+            A sender is "interrupted" if it uses a broken one. A "message" is data for a subscriber.
         detail: The name of a command, or the code of an error. A broken or waiting connection has
             `WAITING` or `SUBSCRIBED` if it was.
     """
@@ -103,6 +111,8 @@ class Tap:
         """Count the commands in the sender's data, or the errors in the node's."""
         self._is_waiting = is_request
         if is_request:
+            if self._has_ended:
+                self.add("interrupted")
             if not (self._last_request or self._has_ended):
                 self._meter.taps[self] = None
             self._last_request = data[:_DETAIL_BYTES_MAX]

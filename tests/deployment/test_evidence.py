@@ -7,8 +7,8 @@ import pytest
 import redis
 
 from redislab import ClusterLab, SentinelLab
-from redislab.deployment.evidence import Evidence, has_met_effects
-from redislab.labs.core.faults.counts import Scope
+from redislab.deployment.evidence import Evidence
+from redislab.labs.core.faults.counts import Scope, has_met_effects
 from redislab.labs.core.faults.table import COMMAND_FAULTS, FAULT_TYPES
 from redislab.worlds.meter import Item
 
@@ -67,6 +67,9 @@ def test_an_application_that_keeps_writing_meets_a_fault(lab, row):
         ("crash", "old:broken", "old:connection", True, True),
         ("crash", "old:broken", "other:connection", True, False),
         ("crash", "", "old:connection old:closed", False, False),
+        ("crash", "old:broken", "old:interrupted", False, True),
+        ("failover", "old:broken new:connection", "", False, False),
+        ("failover", "new:connection", "", True, True),
         ("crash", "sentinel:command:SENTINEL", "", False, True),
         ("failover", "sentinel:command:SENTINEL new:connection", "", False, False),
         ("switchover", "old:closed new:connection", "", True, True),

@@ -58,13 +58,41 @@ def test_a_simulated_test_fails_with_a_shadowed_url_or_a_fault_without_traffic(p
         def test_not_ours(redis_url):
             pass
 
+        def test_cold_already(lab_client, cold_cache):
+            cold_cache()
+            assert lab_client.get("a") is None
+
+        def test_never_called(lab_client, failover, crash):
+            lab_client.ping()
+            failover()
+            lab_client.ping()
+
+        @pytest.mark.parametrize("is_faulty", [False, True])
+        def test_with_a_control(lab_client, latency, is_faulty):
+            if is_faulty:
+                latency(0.1)
+            lab_client.ping()
+
+        @pytest.mark.parametrize("key", ["a"])
+        def test_forgotten(lab_client, latency, key):
+            lab_client.get(key)
+
+        def test_only_reads(lab_client, partition):
+            with partition("replicas"):
+                lab_client.get("a")
+
+        def test_writes(lab_client, partition):
+            with partition("replicas"):
+                lab_client.set("a", 1)
+
         def test_reached(lab_client, cold_cache):
+            lab_client.set("a", 1)
             cold_cache()
             assert lab_client.get("a") is None
     """)
     project.makeconftest('pytest_plugins = ["redislab.testing"]')
     result = project.runpytest()
-    result.assert_outcomes(passed=4, failed=4)
+    result.assert_outcomes(passed=7, failed=7, errors=1)
     result.stdout.fnmatch_lines(
         [
             "Your own fixture redis_url hides*redislab_url*",
@@ -72,6 +100,10 @@ def test_a_simulated_test_fails_with_a_shadowed_url_or_a_fault_without_traffic(p
             "The test never asked for the lab's URL*",
             "No client met full_memory(): no client used the lab after it began*",
             "No client met freeze(redis-1): no command for data went to redis-1 during*",
+            "No client met cold_cache(): the cache was empty already*",
+            "The test has the fixture crash, but never calls it*",
+            "The test has the fixture latency, but never calls it*",
+            "No client met partition(redis-1): nothing was written*",
         ]
     )
 
@@ -160,7 +192,7 @@ def test_the_guides_configuration_fails_only_the_tests_without_evidence(project,
             "No client met freeze(redis-1): no client used the lab after it began*",
             "latency(): met, commands=* waited=*GET*",
             "freeze(redis-1): not met, no traffic",
-            "*: no connection to redis-1 was open before the switchover*",
+            "*: no request came before the switchover*",
             "No client met full_memory(): no write was refused*",
             "No client met freeze(redis-1)*",
             "*Redis 7.0, which has no HEXPIRE*",

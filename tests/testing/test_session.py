@@ -216,4 +216,4 @@ def test_only_faults_at_the_url_need_the_deployment(run, deployments):
         def test_at_the_url(lose_reply, redis_lab, request):
             assert "_redislab_deployment" in request.fixturenames
     """
-    run(source, SINGLE).assert_outcomes(passed=2)
+    run(source, f"{SINGLE} -Wignore::redislab.testing.NoEvidenceWarning").assert_outcomes(passed=2)

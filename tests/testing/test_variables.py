@@ -1,5 +1,7 @@
 """No test runs once a variable of `--redislab-env` has left the lab. Nothing here connects."""
 
+from importlib.metadata import PathDistribution
+
 import pytest
 
 from redislab.deployment import Addresses
@@ -47,8 +49,7 @@ def untidy():
     {teardown}
 
 @pytest.mark.xfail(strict=False)
-def test_first(untidy, monkeypatch):
-    monkeypatch.setenv("MY_URL", os.environ["MY_URL"] + "/1")  # which undoes a later change, too
+def test_first(untidy):
     {test}
     {failing_test}
     assert {failing_test!r} == "pass"
@@ -74,9 +75,68 @@ def test_nothing_runs_with_a_changed_variable(run, project, deployments, place, 
     ran = [line.split()[1:] for line in result.outlines if line.startswith("RAN ")]
     assert result.ret != 0
     assert [name for name, _ in ran] == expected
-    assert all(url.startswith(deployments[0].url) for _, url in ran)
+    assert not any(other_address(url, "url", deployments[0].addresses) for _, url in ran)
     assert "MY_URL no longer leads to the lab, but to usual.invalid:6379" in output
     assert "secret" not in output
+
+
+def test_a_test_may_change_a_variable_for_itself(run, project, deployments):
+    source = """
+        import os, pytest
+        from unittest import mock
+
+        @pytest.fixture
+        def production():
+            with mock.patch.dict(os.environ, MY_URL="redis://production.invalid"):
+                yield
+
+        @pytest.fixture
+        def flush(monkeypatch):
+            yield
+            assert os.environ["MY_URL"].endswith(":7000")
+
+        def test_set(flush, monkeypatch, request):
+            monkeypatch.setenv("MY_URL", "redis://usual.invalid")
+            monkeypatch.setenv("MY_PORT", "6379")
+            request.getfixturevalue("tmp_path")
+            assert "usual" in os.environ["MY_URL"]
+
+        def test_deleted(monkeypatch):
+            monkeypatch.delenv("MY_URL")
+
+        def test_twice(production, tmp_path, flush, monkeypatch):
+            assert "production" in os.environ["MY_URL"]
+            monkeypatch.setenv("MY_URL", "redis://usual.invalid")
+
+        def test_afterward(redis_url):
+            assert (os.environ["MY_URL"], os.environ["MY_PORT"]) == (redis_url, "7000")
+    """
+    run(source, "--redislab-env=MY_URL --redislab-env=MY_PORT=port").assert_outcomes(passed=4)
+
+
+@pytest.mark.parametrize("how", ["-p", "entry point", "-p before ours"])
+def test_no_other_plugin_reads_the_usual_address(project, deployments, monkeypatch, how):
+    monkeypatch.setenv("MY_URL", "redis://usual.invalid")
+    project.makepyfile(
+        theirs="import os; URL = os.environ['MY_URL']",
+        test_it="import theirs\ndef test_it(redis_url): assert theirs.URL == redis_url",
+    )
+    project.syspathinsert()
+    if how == "entry point":
+        monkeypatch.delenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD")
+        found = PathDistribution(project.mkdir("theirs-1.dist-info"))
+        (project.path / "theirs-1.dist-info/METADATA").write_text("Name: theirs\nVersion: 1")
+        project.makefile(".txt", **{"theirs-1.dist-info/entry_points": "[pytest11]\nx = theirs"})
+        monkeypatch.setattr("importlib.metadata.distributions", lambda: [found])
+    plugins = {"-p": "redislab.testing -p theirs", "-p before ours": "theirs -p redislab.testing"}
+    result = project.runpytest(
+        *f"-p {plugins.get(how, 'redislab.testing')} --redislab-env=MY_URL".split()
+    )
+    if how == "-p before ours":
+        assert result.ret == pytest.ExitCode.USAGE_ERROR
+        result.stderr.fnmatch_lines(["*`-p redislab.testing` before `-p theirs`*"])
+    else:
+        result.assert_outcomes(passed=1)
 
 
 def test_another_database_and_a_change_after_the_last_test_are_fine(run, deployments):

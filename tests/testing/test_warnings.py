@@ -1,7 +1,6 @@
 """What fails a test without evidence, what lets it pass, and the notes in its report."""
 
 import re
-import warnings
 
 import pytest
 
@@ -43,7 +42,7 @@ def test_a_failure_names_the_likely_cause(run, deployments):
     ("options", "passed"),
     [
         ("-Wignore", ["marked", "by_text", "judged"]),
-        ("-pno:warnings", ["judged"]),
+        ("-pno:warnings --strict-markers", ["marked", "by_text", "judged"]),
         (
             "-Wignore::redislab.testing.NoEvidenceWarning",
             ["plain", "blanket", "silenced", "marked", "by_text", "judged"],
@@ -71,10 +70,57 @@ def test_only_a_filter_that_names_the_warning_is_an_exception(run, options, pass
 
         def test_judged(freeze): assert freeze().counts.waited == 0
     """
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # without its plugin, pytest doesn't know the mark
-        reports, _, _ = run(source, f"{SINGLE} {options}").reprec.listoutcomes()
+    reports, _, _ = run(source, f"{SINGLE} {options}").reprec.listoutcomes()
     assert [each.head_line.removeprefix("test_") for each in reports] == passed
+
+
+@pytest.mark.integration
+def test_the_mark_works_with_context_aware_warnings(project, monkeypatch):
+    monkeypatch.setenv("PYTHON_CONTEXT_AWARE_WARNINGS", "1")
+    project.makepyfile("""
+        import pytest
+
+        def test_plain(freeze): freeze()
+
+        @pytest.mark.filterwarnings("ignore::redislab.testing.NoEvidenceWarning")
+        def test_marked(freeze): freeze()
+    """)
+    result = project.runpytest_subprocess("-p", "redislab.testing", SINGLE)
+    result.assert_outcomes(passed=1, failed=1)
+    result.stdout.fnmatch_lines(["FAILED *::test_plain*"])
+
+
+@pytest.mark.parametrize("scope", ["function", "session"])
+def test_no_fixture_gets_a_url_that_leads_past_the_lab(run, deployments, scope):
+    source = f"""
+        import pytest
+
+        @pytest.fixture(scope="{scope}")
+        def redis_url():
+            return "redis://usual.invalid"
+
+        @pytest.fixture(scope="{scope}", autouse=True)
+        def client(redis_url):
+            print("FLUSHED")
+
+        def test_first(): pass
+        def test_second(): pass
+    """
+    result = run(source, "--redislab-env=MY_URL -s")
+    result.assert_outcomes(errors=2)
+    assert "FLUSHED" not in result.stdout.str()
+
+
+def test_a_parameter_may_be_called_redis_url_unless_the_test_has_a_fault(run, deployments):
+    source = """
+        import pytest
+        pytestmark = pytest.mark.parametrize("redis_url", ["redis://usual.invalid"])
+
+        def test_settings(redis_url): pass
+        def test_fault(redis_url, freeze): freeze()
+    """
+    ((name, text),) = failures_in(run(source, "--redislab-env=MY_URL")).items()
+    assert (name.partition("[")[0], "Rename the parameter" in text) == ("test_fault", True)
 
 
 def test_a_users_own_url_may_lead_to_any_address_of_the_lab(run, deployments):
@@ -167,10 +213,11 @@ def test_a_search_fails_unless_it_is_told_not_to(run, deployments, monkeypatch, 
         "inconclusive": "mistakes=('no data',)",
     }
     tests = [
-        f"def test_{name}(find_race, find_race_async): assert {call.format(words)}.orders_tried"
+        f"def test_{name}(find_race, find_race_async):"
+        f" warnings.simplefilter('ignore'); assert {call.format(words)}.orders_tried"
         for name, words in cases.items()
     ]
-    source = "\n".join(["import asyncio", *tests])
+    source = "\n".join(["import asyncio, warnings", *tests])
     result = run(source, "--tb=short")
     assert [*failures_in(result)] == ["test_fails", "test_incomplete", "test_inconclusive"]
     result.stdout.fnmatch_lines(["E*AssertionError*", "E*.IncompleteSearch*", "E*.Inconclusive*"])

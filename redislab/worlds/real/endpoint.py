@@ -108,6 +108,8 @@ class Endpoint:
         interceptors: The active interceptors; use `intercepting` to add one.
         traffic: The number of connections and chunks of data that have come from clients.
         on_refused: Called with a server's address when that refuses a connection.
+        on_interrupted: Called with a server's address when a client uses a connection that the
+            server has closed.
         on_dropped: Called by `drain` for each handshake that has been dropped.
 
     Raises:
@@ -126,6 +128,7 @@ class Endpoint:
         self._changing = Lock()  # an interceptor may end in the loop while a test adds another
         self.traffic = 0
         self.on_refused: Callable[[Address], None] = lambda _address: None
+        self.on_interrupted: Callable[[Address], None] = lambda _address: None
         self.on_dropped: Callable[[], None] = lambda: None
         self._syn_filters: list[SynFilter] = []
         self._host, self._tls = host, tls
@@ -329,6 +332,10 @@ class Connection:
                 sending = group.create_task(self._send_commands(self._server))
                 await self._send_replies(reader)
                 sending.cancel()
+            self._server.transport.abort()
+            if (self._undelivered and not self._is_streaming) or await self._is_used_after_close():
+                self._endpoint.traffic += 1
+                self._endpoint.on_interrupted(address)
         except (OSError, RuntimeError, ExceptionGroup) as failure:
             self.close(reset=True)
             if isinstance(failure, OSError) and failure.errno == errno.EMFILE:
@@ -336,6 +343,23 @@ class Connection:
             # uvloop raises RuntimeError for a write to a transport that has just been closed.
             if isinstance(failure, ExceptionGroup) and failure.split((OSError, RuntimeError))[1]:
                 raise
+
+    async def _is_used_after_close(self) -> bool:
+        """Close the client's connection, and return whether it still sends a request.
+
+        A plain `close` would leave that request to the kernel, which answers it with a reset.
+        """
+        if self._client.can_write_eof():
+            self._client.write_eof()
+            return bool(await self._reader.read(1))
+        from ssl import SSLError
+
+        self._client.close()
+        try:
+            await self._client.wait_closed()
+        except SSLError:  # data has come in the place of the client's close_notify
+            return True
+        return False
 
     async def _send_commands(self, server: asyncio.StreamWriter) -> None:
         parser, held = RequestParser(), bytearray()

@@ -120,7 +120,7 @@ def test_a_restart_interrupts_a_blocked_client_but_not_an_idle_subscriber(comman
         waiting.connection.send_command(*command.split())
         lab.run_for(1)
         fault = lab.faults.restart_node()
-        lab.client().ping()
+        lab.run_for(1)
         assert (fault.was_met, fault.counts.broken_connections) == (is_met, 1)
 
 

@@ -48,10 +48,9 @@ def test_counts_name_at_most_five_commands(counts, text):
     ("evidence", "items", "expected"),
     [
         ("broken_connections", ["master:broken"], False),
-        ("broken_connections", ["master:broken", "replica:connection"], True),
-        ("broken_connections", ["master:broken", "replica:command:GET"], True),
-        ("broken_connections", ["master:broken", "other:connection", "other:command:GET"], False),
-        ("broken_connections", ["other:broken", "master:connection"], False),
+        ("broken_connections", ["master:broken", "master:interrupted"], True),
+        ("broken_connections", ["master:broken", "other:interrupted"], False),
+        ("broken_connections", ["master:broken", "replica:connection"], False),
         ("broken_connections", ["master:broken", f"master:broken:{WAITING}"], True),
         ("broken_connections", [f"master:broken:{SUBSCRIBED}", "master:command:GET"], False),
         ("broken_connections", [f"master:broken:{SUBSCRIBED}", "master:command:PSUBSCRIBE"], True),

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
+from redislab.labs.core.faults.table import FaultType
 from redislab.worlds.meter import SUBSCRIBED, WAITING, Item, Kind
 
 URL = "URL"
@@ -12,6 +13,12 @@ URL = "URL"
 _NAMES_SHOWN = 5
 _WITHOUT_DATA = frozenset(
     {"AUTH", "CLIENT", "CLUSTER", "COMMAND", "HELLO", "INFO", "PING", "SELECT"}
+)
+# With these commands, a client asks where a master is now.
+_LOOKUPS = frozenset({"SENTINEL", "CLUSTER"})
+# These aren't flagged as writes, but they may write, or they show the state of replication.
+_REPLICATION_COMMANDS = frozenset(
+    {"EVAL", "EVALSHA", "FCALL", "PUBLISH", "SPUBLISH", "WAIT", "INFO", "ROLE"}
 )
 
 
@@ -66,12 +73,14 @@ class Scope:
         holds: Whether every command to them has to wait.
         is_at_clients: Whether it acts on the clients' links, and so not between proxy and server.
         replicas: The nodes that may take over from them.
+        is_at_replication: Whether it only holds back writes on their way to the replicas.
     """
 
     nodes: Collection[str]
     holds: bool = False
     is_at_clients: bool = False
     replicas: Collection[str] = ()
+    is_at_replication: bool = False
 
 
 def count(seen: Counter[Item], scope: Scope, errors: Collection[str], lost: int) -> FaultCounts:
@@ -104,23 +113,58 @@ def count(seen: Counter[Item], scope: Scope, errors: Collection[str], lost: int)
 def is_met(seen: Counter[Item], scope: Scope, counts: FaultCounts, evidence: Iterable[str]) -> bool:
     """Return whether any of these counts shows that a client has met a fault.
 
-    An idle connection that breaks shows nothing, unless a client then comes back to its shard.
-    Nor does a subscriber that is cut off, unless a message for it is held up.
+    An idle connection that breaks shows nothing, unless its client then uses it. Nor does a
+    subscriber that is cut off, unless a message for it is held up.
     """
+    hit = {(x.kind, x.detail) for x in seen if x.node in scope.nodes}
+    if scope.is_at_replication:
+        return ("error", "MASTERDOWN") in hit or any(map(_needs_replication, counts.names))
     shard = {*scope.nodes, *scope.replicas}
     later = {x.detail for x in seen if x.kind == "command" and x.node in shard}
-    is_back = any(x.kind == "connection" and x.node in shard for x in seen) or bool(later)
-    is_noticed = {
-        WAITING: True,
-        SUBSCRIBED: any(name.endswith("SUBSCRIBE") for name in later),
-        "": is_back,
-    }
-    broken = (x.detail for x in seen if x.kind == "broken" and x.node in scope.nodes)
-    hit = {(x.kind, x.detail) for x in seen if x.node in scope.nodes}
+    has_subscribed = any(name.endswith("SUBSCRIBE") for name in later)
     shown = counts.as_numbers() | {
         "waiting_connections": counts.waiting_connections > 0
         and (("waiting", WAITING) in hit or ("message", "") in hit),
-        "broken_connections": any(is_noticed[each] for each in broken),
+        "broken_connections": ("interrupted", "") in hit
+        or ("broken", WAITING) in hit
+        or (("broken", SUBSCRIBED) in hit and has_subscribed),
         "commands": not _WITHOUT_DATA.issuperset(counts.names),
     }
     return any(shown[name] for name in evidence)
+
+
+def _needs_replication(command: str) -> bool:
+    from redislab.server.command_specs import COMMANDS
+
+    spec = COMMANDS.get(command.lower().encode())
+    return spec is None or "write" in spec.flags or command in _REPLICATION_COMMANDS
+
+
+def has_met_effects(
+    row: FaultType, scope: Scope, during: Counter[Item], since: Counter[Item], *, was_in_use: bool
+) -> bool:
+    """Return whether a client has met a fault in a way that the fault's own counts can miss.
+
+    Whether a connection was open when the fault began depends on timing and on earlier tests. So a
+    client that was there before, and connects again, has met a fault that breaks connections.
+
+    Args:
+        row: The fault's type.
+        scope: Where it acts.
+        during: What clients did while it lasted.
+        since: What they have done since it began.
+        was_in_use: Whether a client had used the lab before it began, in the same test.
+    """
+    if "ASK" in row.errors:  # the slots stay where they have moved
+        return any((x.kind, x.detail) == ("error", "MOVED") for x in since)
+    if "broken_connections" not in row.evidence:
+        return False
+    shard = {*scope.nodes, *scope.replicas}
+    if any(x.kind == "interrupted" and x.node in scope.nodes for x in since):
+        return True
+    if was_in_use and any(x.kind == "connection" and x.node in shard for x in since):
+        return True
+    # Nobody can count what a dead node's own address refuses, but such a client asks for the
+    # master. Only after a crash does a new client get the dead node as the answer.
+    has_asked = any(x.kind == "command" and x.detail in _LOOKUPS for x in during)
+    return has_asked and (was_in_use or row.method == "crash")

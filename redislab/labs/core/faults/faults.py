@@ -344,7 +344,9 @@ class Faults:
             host = self._master(node)
             find = self._roles.peers_of if side == "master" else self._roles.replicas_of
             masters, others = [host], find(host)
-            scope = Scope([host, *self._roles.replicas_of(host)])
+            scope = Scope(
+                [host, *self._roles.replicas_of(host)], is_at_replication=side == "replicas"
+            )
             if not others:
                 raise ValueError(f"{host} has no replica that it could be cut off from")
         for master in masters:
@@ -526,9 +528,14 @@ class Faults:
         masters = self._roles.masters()
         for name in masters:
             self._roles.require_working(name, "can't delete its keys")
+        # Only a test asks, because a query would change the timing of a replay.
+        is_void = self._injector.watched_from is not None and not any(
+            self._roles.send(name, "DBSIZE") for name in masters
+        )
         with self._happening("faults.cold_cache", "") as fault:
             for name in masters:
                 self._roles.send(name, "FLUSHALL")
+        self._ledger.history[-1].is_void = is_void
         return fault
 
     @_through_the_lab
@@ -641,6 +648,8 @@ class Faults:
             except BaseException:
                 self._end(entry.number)
                 raise
+        if "broken_connections" in FAULT_TYPES[name].evidence:
+            self._injector.deliver_breaks()
         lasting = [each.injection for each in self._ledger.entries.values()]
         for earlier in self._ledger.history:
             is_replaced = earlier.node == node and (node or earlier.name == name)

@@ -10,7 +10,7 @@ from itertools import permutations, product
 from typing import TYPE_CHECKING, Any, cast
 from weakref import proxy
 
-from redislab.labs.core.faults.counts import URL, FaultCounts, Scope, count, is_met
+from redislab.labs.core.faults.counts import URL, FaultCounts, Scope, count, has_met_effects, is_met
 from redislab.labs.core.faults.ledger import Injection, Ledger
 from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.network import Side, host_names, partition_sides
@@ -38,6 +38,7 @@ class FaultInjector:
     Attributes:
         ledger: The active faults, whether the lab's own methods or `lab.faults` injected them.
         endpoint: The URL in front of the lab, if it has one.
+        watched_from: The `traffic` when the current test began, or None outside a test.
     """
 
     def __init__(self, lab: Lab, recorder: Recorder, changes: Changes, roles: Roles[Lab]) -> None:
@@ -45,6 +46,7 @@ class FaultInjector:
         self._recorder, self._changes, self._roles = recorder, changes, roles
         self.ledger = Ledger()
         self.endpoint: Endpoint | None = None
+        self.watched_from: int | None = None
         self._unreachable: set[str] = set()  # the nodes that drop the client's handshakes
 
     def apply(self, fault: str, *hosts: str, **arguments: Any) -> None:
@@ -119,6 +121,7 @@ class FaultInjector:
     def injection(self, fault: str, node: str = "", scope: Scope | None = None) -> Injection:
         """Describe a fault that is about to begin, and with a scope, begin to count for it."""
         began = Injection(fault, self.traffic, self._lab.now, node=node, scope=scope)
+        began.was_in_use = began.traffic != (self.watched_from or 0)
         if scope is not None:
             self._meter.is_on = True
             began.began = self._meter.read()
@@ -138,6 +141,15 @@ class FaultInjector:
                     self.endpoint.drain()
                 self._lab.backend.settle_clients()
 
+    def deliver_breaks(self) -> None:
+        """Wait until clients can see which connections the nodes have closed so far.
+
+        Otherwise chance decides whether a client reconnects first, or gets an error.
+        """
+        self._lab.backend.settle_clients()
+        if self.endpoint is not None:
+            self.endpoint.drain()
+
     def seen_during(self, fault: Injection) -> Counter[Item]:
         """Return what the clients did at any node while a fault lasted."""
         now = self._meter.read() if fault.ended is None else fault.ended
@@ -150,14 +162,19 @@ class FaultInjector:
 
     def was_met(self, fault: Injection) -> bool:
         """Return whether a client has met a fault. To lose an idle connection isn't enough."""
-        seen, scope = self.seen_during(fault), fault.scope or Scope(())
-        return is_met(seen, scope, self.counts(fault), FAULT_TYPES[fault.name].evidence)
+        row, scope = FAULT_TYPES[fault.name], fault.scope or Scope(())
+        during, since = self.seen_during(fault), self._meter.read() - fault.began
+        return not fault.is_void and (
+            is_met(during, scope, self.counts(fault), row.evidence)
+            or has_met_effects(row, scope, during, since, was_in_use=fault.was_in_use)
+        )
 
     def serve_at(self, endpoint: Endpoint) -> None:
         """Take note of the URL in front of the lab."""
         self.endpoint, meter = endpoint, self._meter
         nodes = {each.port: name for name, each in self._lab.nodes.items()}
         endpoint.on_refused = lambda address: meter.add_refusal(CLIENT, nodes.get(address[1], ""))
+        endpoint.on_interrupted = lambda at: meter.add(CLIENT, nodes.get(at[1], ""), "interrupted")
         endpoint.on_dropped = lambda: meter.add(CLIENT, URL, "connection")
         endpoint.drop_handshakes(is_on=False)  # the previous lab may have ended in a partition
 

@@ -87,6 +87,8 @@ class Injection:
         began, ended: The world's meter at its start, and at its end once it is over.
         waiting: The connections that were already waiting when it began to hold their data.
         lost_replies: The replies that it has lost.
+        was_in_use: Whether a client had used the lab before, since a test began to watch it.
+        is_void: Whether it had nothing to act on, so that no client can meet it.
         is_checked: Whether the test has read its counts, or got an error because nobody met it.
     """
 
@@ -98,6 +100,8 @@ class Injection:
     began: Counter[Item] = field(default_factory=Counter, repr=False)
     ended: Counter[Item] | None = field(default=None, repr=False)
     lost_replies: int = 0
+    was_in_use: bool = False
+    is_void: bool = False
     is_checked: bool = False
     waiting: Counter[Item] = field(default_factory=Counter, repr=False)
 
