@@ -11,7 +11,9 @@ from itertools import batched, islice
 from random import Random
 from typing import TYPE_CHECKING, Any, Self, cast
 
+from redis import RedisError
 from redis.asyncio import RedisCluster
+from redis.exceptions import RedisClusterException
 
 from redislab.caching.database import Database
 from redislab.caching.guard import ApplicationError, Failure, Guard, check_coroutine_function
@@ -20,6 +22,7 @@ from redislab.caching.report import Report, make_report
 from redislab.caching.requests import Request, Step
 from redislab.caching.tracing import trace_client
 from redislab.caching.workload import KEYS_MAX, Arrival, Kind, Workload
+from redislab.caching.written_keys import WrittenKeys
 from redislab.i18n import tr
 from redislab.labs.core.limits import MAX_RUN_SECONDS
 from redislab.labs.internals import Internals
@@ -55,8 +58,12 @@ class Application:
     A call that raises, times out or returns a wrong value is a failure in the report, with its
     function and line. An endless loop stops the traffic and raises `ApplicationError`.
 
-    On an attached lab, `cache` puts `lab.keys_prefix` before every key, so real keys stay as they
-    are. A command that writes without naming its keys, such as `FLUSHALL`, fails.
+    A lab runs one application at a time, because each has its own database. Creating or running
+    another one stops this one, and deletes the keys that its requests wrote.
+
+    On an attached lab, `cache` puts `lab.keys_prefix` before every key and removes it from replies,
+    so your code sees no real key. It refuses most commands without keys, such as `FLUSHALL`. If the
+    prefix is "", every command is sent as it is, and another application deletes nothing.
 
     Args:
         lab: Any lab, in any world.
@@ -78,6 +85,7 @@ class Application:
         TypeError: A function is not `async`, or has the wrong parameters.
         ValueError: The workload has writes, and there is no `update`.
         DrillsOffError: The lab is attached to your servers without `drills=True`.
+        ApplicationError: An earlier application's keys can't be deleted.
     """
 
     def __init__(
@@ -105,8 +113,14 @@ class Application:
             lab.run(cache.initialize())
         self.requests: list[Request] = []
         self._guard = Guard(lab, (), self._on_stall)
+        self._shared = Internals(lab).attachment(_SharedCache)
         self._handler = Handler(
-            cache, self.database, self._guard, now=lambda: lab.now, on_end=self._on_end
+            cache,
+            self.database,
+            self._guard,
+            self._shared.written,
+            now=lambda: lab.now,
+            on_end=self._on_end,
         )
         self._random = Random(f"traffic {lab.seed}")
         self._request_count = 0
@@ -118,6 +132,7 @@ class Application:
         check_coroutine_function(get, "get", ("cache", "db", "key"))
         self._set_functions(get, update)
         self.workload = Workload() if workload is None else workload
+        self._shared.hand_to(self)
 
     def __repr__(self) -> str:
         state = f"{self.workload.rate:g} requests a second" if self.is_running else "no traffic"
@@ -214,6 +229,7 @@ class Application:
             expected <= REQUESTS_MAX,
             f"that would be {expected:,.0f} requests, and the limit for a run is {REQUESTS_MAX:,}",
         )
+        self._shared.hand_to(self)
         start = self.lab.now
         self._guard.search_again()
         self.start()
@@ -231,6 +247,7 @@ class Application:
 
     def start(self) -> None:
         """Let the workload's traffic arrive from now on."""
+        self._shared.hand_to(self)
         if not self.is_running:
             self._call(self._restart_traffic)
 
@@ -266,6 +283,7 @@ class Application:
             raise TypeError(f"keys must be a list of keys, such as [{keys!r}]")
         chosen = self.workload.all_keys() if keys is None else list(islice(keys, KEYS_MAX + 1))
         require(len(chosen) <= KEYS_MAX, f"a warm-up has at most {KEYS_MAX:,} keys")
+        self._shared.hand_to(self)
         self._call(lambda: None)
         with self._guarded():
             self.lab.run(self._warm(chosen))
@@ -278,6 +296,7 @@ class Application:
             timeout: The seconds after which it fails. None waits forever.
         """
         self._check_arrivals([arrival])
+        self._shared.hand_to(self)
         with self._guarded():
             return self._call(lambda: self._begin_planned(arrival, timeout))
 
@@ -300,6 +319,7 @@ class Application:
             f"a request's `at`, in seconds from now, plus its pauses must be at most {limit:,.0f},"
             f" not {last:g}",
         )
+        self._shared.hand_to(self)
         self._guard.search_again()
         self._call(lambda: None)
         # Virtual time can stand still, so earlier requests may have ended at this very moment.
@@ -510,6 +530,32 @@ class Application:
         kept = self.report()
         self.requests, self.database.queries = list(kept.requests), list(kept.queries)
         self._handler.background_failures = list(kept.background_failures)
+
+
+class _SharedCache:
+    """A lab's cache, which holds the values of one application at a time."""
+
+    def __init__(self, lab: Lab) -> None:
+        self.written = WrittenKeys(is_attached=Internals(lab).is_attached)
+        self._user: Application | None = None
+
+    def hand_to(self, app: Application) -> None:
+        """Stop another application that has used the cache, and delete its keys."""
+        if self._user is app:
+            return
+        if self._user is not None and self._user._supervisor is not None:
+            self._user.close()
+        if self.written:
+            try:
+                app.lab.run(self.written.delete())
+            except (RedisError, RedisClusterException, TimeoutError) as error:
+                message = tr(
+                    "The previous application's keys can't be deleted ({error}). Repair the lab"
+                    " first, or use a new one.",
+                    error=str(error) or type(error).__name__,
+                )
+                raise ApplicationError(message) from error
+        self._user = app
 
 
 def _check_type(value: object, name: str, expected: type) -> None:

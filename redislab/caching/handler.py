@@ -16,6 +16,7 @@ from redislab.caching.tracing import CURRENT_TRACE, BeforeStep, Trace
 from redislab.caching.watchdog import EndlessLoopError, force_close
 from redislab.caching.wording import CANCELED, CRASHED, NOT_SAVED, TIMED_OUT, WRONG_VALUE
 from redislab.caching.workload import Kind
+from redislab.caching.written_keys import WrittenKeys
 from redislab.i18n import tr
 
 Function = Callable[..., Awaitable[Any]]
@@ -41,6 +42,7 @@ class Handler:
         cache: The client that the reader's functions get.
         database: The database that they get.
         guard: The guard of those functions.
+        written: Collects the keys that they write.
         now: Returns the lab time.
         on_end: Called with each request that ends, except for those of a warmup.
 
@@ -57,6 +59,7 @@ class Handler:
         cache: Any,
         database: Database,
         guard: Guard,
+        written: WrittenKeys,
         *,
         now: Callable[[], float],
         on_end: Callable[[Request], None],
@@ -67,7 +70,7 @@ class Handler:
         self.tasks: dict[asyncio.Task[Any], None] = {}  # ordered, to cancel them reproducibly
         self.background_failures: list[tuple[float, Failure]] = []
         self._cache, self._database, self._guard = cache, database, guard
-        self._now, self._on_end = now, on_end
+        self._written, self._now, self._on_end = written, now, on_end
         self._updates = UpdateHistory()
         self._aborted: dict[_Call, None] = {}  # the calls that are still running nevertheless
         database._attach(now, self._on_commit)
@@ -85,6 +88,7 @@ class Handler:
         loop = asyncio.get_running_loop()
         hook = None if is_warmup else self.before_step
         trace = Trace(request, self._now, self._adopt_task, pauses, hook, is_warmup, crash_before)
+        trace.written = self._written
         call = _Call(trace)
         self.pending[request] = call
         if request.kind == "update":

@@ -13,6 +13,7 @@ from typing import Any
 
 from redislab.caching.interception import Call, intercept_calls
 from redislab.caching.requests import Request, Step
+from redislab.caching.written_keys import WrittenKeys
 
 BeforeStep = Callable[[Request, Step], Awaitable[object]]
 
@@ -30,6 +31,7 @@ class Trace:
         is_warmup: Whether the request only fills the cache, so that its queries cost nothing.
         crash_before: The index of the first step that is never sent, or None.
         has_crashed: Whether the request has reached that step.
+        written: Collects the keys that the request writes.
     """
 
     request: Request
@@ -40,6 +42,7 @@ class Trace:
     is_warmup: bool = False
     crash_before: int | None = None
     has_crashed: bool = False
+    written: WrittenKeys | None = None
 
 
 CURRENT_TRACE: ContextVar[Trace | None] = ContextVar("trace", default=None)
@@ -83,6 +86,8 @@ def trace_client(client: Any, target: str) -> None:
     """Make the commands and pipelines of an asyncio redis-py client count as steps."""
 
     def hook[T](call: Call, send: Callable[[], Awaitable[T]]) -> Awaitable[T]:
+        if (trace := CURRENT_TRACE.get()) is not None and trace.written is not None:
+            trace.written.add(client, call)
         step = take_step(target, call, send)
         # Name the step after its command and its caller, for Python's "never awaited" warning.
         caller = sys._getframe(2)
