@@ -7,7 +7,8 @@
 
 `base.py` and `labs.py` define an attached lab's whole interface. Operations that could disturb the
 servers' users need `attach(..., drills=True)`; `rules.py` defines what is allowed without it.
-`keyspace.py` keeps all that redislab writes under the lab's key prefix.
+`keyspace.py` keeps all that redislab writes under the lab's key prefix, with the help of
+`allowed_commands.py`, `scripts.py` and `replies.py`.
 
 `addresses.py` parses URLs without ever quoting them in errors. `probing.py` identifies the server
 at an endpoint, `discovery.py` discovers and verifies the others, and `directory.py` maps announced

@@ -4,6 +4,7 @@ Our code gets there through `Internals(lab).confine(client)`. Keys are renamed i
 not where they are made up, because cache code derives keys of its own, such as `lock:product:1`.
 """
 
+import re
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from itertools import batched
@@ -11,19 +12,25 @@ from secrets import token_hex
 from typing import Any, NamedTuple
 
 import redis
+from redis.commands.helpers import list_or_args
 from redis.exceptions import MovedError
 
+from redislab.attached.allowed_commands import check_command, refusal
+from redislab.attached.replies import SCRIPT_KEYS, rename_keys_in_replies
 from redislab.attached.scripts import guarded
 from redislab.server.command_specs import COMMANDS
 from redislab.server.command_specs.keys import find_keys
-from redislab.worlds.base import WorldError
 
 KEYS_EXPIRE_SECONDS = 3600
 
-_STORED_SCRIPTS = (b"evalsha", b"evalsha_ro", b"fcall", b"fcall_ro")
+_SCRIPTS = (b"eval", b"eval_ro")
 _BATCH_SIZE = 500
 # Cluster clients and their pipelines use the keys of these before `execute_command`, or without it.
 _METHODS_WITH_ONLY_KEYS = ("delete", "exists", "touch", "unlink", "watch")
+# What these return has a connection of its own, and sends nothing through `execute_command`.
+_REFUSED_METHODS = ("pubsub", "monitor", "keyspace_notifications")
+# What these return uses the client, except for its pipelines.
+_MODULE_METHODS = ("json", "ts", "ft")
 
 
 class CommandInfo(NamedTuple):
@@ -61,49 +68,50 @@ class Keyspace:
             return self.prefix + key.removeprefix(self.prefix)
         return self.prefix.encode() + _encoded(key).removeprefix(self.prefix.encode())
 
+    def without_prefix(self, key: str | bytes) -> str | bytes:
+        """Return a key as the application knows it."""
+        if isinstance(key, str):
+            return key.removeprefix(self.prefix)
+        return key.removeprefix(self.prefix.encode())
+
     def confine[T](self, client: T) -> T:
-        """Make a blocking or asyncio client put the prefix before every key, and return it."""
+        """Make a client put the prefix before every key and remove it from replies, and return it.
+
+        A blocking cluster client, which no application gets, leaves the prefix in replies.
+        """
         if not hasattr(client, "keyspace"):
-            # A subclass stays below the hooks of `caching`, which see the application's own names.
-            base = type(client)
-            members = {"keyspace": self, "__slots__": (), **_confined_methods(base)}
-            client.__class__ = type(base.__name__, (base,), members)
+            _confine_commands(client, self)
+            if not isinstance(client, redis.RedisCluster):
+                rename_keys_in_replies(client, self.without_prefix)
         return client
 
     def rewrite(self, command: Sequence[Any], db: int = 0) -> Sequence[Any]:
         """Return a command with the prefix before each key, and note the keys that it may create.
 
         Raises:
-            WorldError: It could change something other than the keys that it names.
+            WorldError: It could read or change something other than the keys that it names.
         """
         if not self.prefix:
             return command
         name, *arguments = command  # redis-py's name may have two words, as in "XGROUP CREATE"
         head = _encoded(name).lower().split()
         words = [*head, *map(_encoded, arguments)]
-        if words[0] in _STORED_SCRIPTS:
-            raise WorldError(
-                f"{words[0].decode().upper()} runs stored code, which could reach beyond"
-                " `lab.keys_prefix` on attached servers. Send the script with `eval`, not"
-                ' `register_script` or `lock`, or set `lab.keys_prefix = ""` to use real keys'
-            )
-        if words[0] in {b"eval", b"eval_ro"} and arguments:
-            arguments[0] = guarded(words[1])
         flags, positions = self._flags_and_keys(words)
-        may_write = "write" in flags or words[0] == b"eval"
-        is_foreign_channel = words[0] in {b"publish", b"spublish"} and not all(
-            channel.startswith(self.prefix.encode()) for channel in words[1:2]
-        )
-        if "admin" in flags or (may_write and not positions) or is_foreign_channel:
-            raise WorldError(
-                f"{b' '.join(head).decode().upper()} could reach beyond `lab.keys_prefix` on"
-                " attached servers. Name every key and channel under it, or use `lab.client()`"
-            )
-        if may_write and self.expire_s and _may_leave_no_ttl(words):
+        check_command(words, flags, has_keys=bool(positions))
+        if len(head) > 1 and b"|".join(head) not in COMMANDS:
+            raise refusal(repr(name), "its arguments must be separate from its name")
+        if ("write" in flags or words[0] == b"eval") and self.expire_s and _may_leave_no_ttl(words):
             self.unexpiring.setdefault(db, set()).update(self.name(words[at]) for at in positions)
-        for at in positions or _pattern_positions(words):
+        for at in positions:
             arguments[at - len(head)] = self.name(arguments[at - len(head)])
-        return name, *arguments
+        if words[0] in _SCRIPTS:
+            arguments[0] = guarded(words[1])
+        elif words[0] == b"keys":
+            arguments = [*map(self._pattern, arguments)]
+        elif words[0] == b"scan":
+            arguments = self._scan_arguments(arguments)
+        # redis-py finds a reply's callback only by a name that is a string.
+        return _encoded(name).decode(), *arguments
 
     def expire(self, client: Any, db: int) -> None:
         """Give a TTL to the keys that a master serves and that have none."""
@@ -122,6 +130,21 @@ class Keyspace:
             pipeline.execute()
             self.unexpiring[db] -= served.keys()
 
+    def _pattern(self, pattern: Any) -> bytes:
+        """Return a pattern that matches only under the prefix, which it may have already."""
+        start = re.sub(rb"[*?\[\]\\]", rb"\\\g<0>", self.prefix.encode())
+        return start + _encoded(pattern).removeprefix(start)
+
+    def _scan_arguments(self, arguments: list[Any]) -> list[Any]:
+        matches = [
+            at
+            for at in range(2, len(arguments), 2)
+            if _encoded(arguments[at - 1]).lower() == b"match"
+        ]
+        if not matches:
+            return [*arguments[:1], "MATCH", self._pattern("*"), *arguments[1:]]
+        return [self._pattern(each) if at in matches else each for at, each in enumerate(arguments)]
+
     def _flags_and_keys(self, words: list[bytes]) -> tuple[Iterable[str], Sequence[int]]:
         """Return a command's flags and the positions of its keys."""
         spec = COMMANDS.get(b"|".join(words[:2]).lower()) or COMMANDS.get(words[0])
@@ -131,29 +154,76 @@ class Keyspace:
             return spec.flags, ()
         info = self._describe(words[0].decode())
         if "movablekeys" in info.flags:
-            raise WorldError(
-                f"the keys of {info.name.upper()} can't be found, so they can't get"
-                " `lab.keys_prefix`. Use another command on attached servers"
-            )
+            raise refusal(info.name.upper(), "redislab can't tell which arguments are keys")
         end = info.last_key + 1 + (len(words) if info.last_key < 0 else 0)
         positions = range(info.first_key, min(end, len(words)), info.step) if info.step else ()
         return info.flags, positions
 
 
-def _confined_methods(base: Any) -> dict[str, Callable[..., Any]]:
+def _confine_commands[T](client: T, keyspace: Keyspace) -> T:
+    """Confine what a client or a pipeline sends. A pipeline has its client's response callbacks."""
+    # A subclass stays below the hooks of `caching`, which see the application's own names.
+    base = type(client)
+    members = {"keyspace": keyspace, "__slots__": (), **_confined_methods(base, keyspace)}
+    client.__class__ = type(base.__name__, (base,), members)
+    return client
+
+
+def _confined_methods(base: Any, keyspace: Keyspace) -> dict[str, Callable[..., Any]]:
     """Return the overrides that confine a client class."""
 
     def execute_command(self: Any, *command: Any, **options: Any) -> Any:
-        return base.execute_command(self, *self.keyspace.rewrite(command, _db_of(self)), **options)
+        sent = keyspace.rewrite(command, _db_of(self))
+        if keyspace.prefix and _encoded(sent[0]).lower() in _SCRIPTS:
+            options[SCRIPT_KEYS] = [*map(_encoded, sent[3 : 3 + int(sent[2])])]
+        return base.execute_command(self, *sent, **options)
 
     def pipeline(self: Any, *arguments: Any, **options: Any) -> Any:
-        return self.keyspace.confine(base.pipeline(self, *arguments, **options))
+        return _confine_commands(base.pipeline(self, *arguments, **options), keyspace)
 
-    def with_renamed_keys(method: Callable[..., Any]) -> Callable[..., Any]:
-        return lambda self, *keys: method(self, *map(self.keyspace.name, keys))
+    def client(self: Any) -> Any:
+        copy = base.client(self)  # of this class, but with callbacks of its own
+        rename_keys_in_replies(copy, keyspace.without_prefix)
+        return copy
 
-    renaming = {name: with_renamed_keys(getattr(base, name)) for name in _METHODS_WITH_ONLY_KEYS}
-    return {"execute_command": execute_command, "pipeline": pipeline, **renaming}
+    # These two group the keys by slot before they send anything.
+    def mget_nonatomic(self: Any, keys: Any, *more: Any) -> Any:
+        return base.mget_nonatomic(self, [*map(keyspace.name, list_or_args(keys, more))])
+
+    def mset_nonatomic(self: Any, mapping: Any) -> Any:
+        return base.mset_nonatomic(self, {keyspace.name(k): v for k, v in mapping.items()})
+
+    def with_renamed_keys(name: str) -> Callable[..., Any]:
+        return lambda self, *keys: getattr(base, name)(self, *map(keyspace.name, keys))
+
+    def with_confined_pipelines(name: str) -> Callable[..., Any]:
+        def method(self: Any, *arguments: Any, **options: Any) -> Any:
+            module = getattr(base, name)(self, *arguments, **options)
+            make = module.pipeline
+            module.pipeline = lambda *args, **more: _confine_commands(make(*args, **more), keyspace)
+            return module
+
+        return method
+
+    def refused(name: str) -> Callable[..., Any]:
+        def method(self: Any, *arguments: Any, **options: Any) -> Any:
+            if keyspace.prefix:
+                raise refusal(f"{name}()", "it receives what other clients send")
+            return getattr(base, name)(self, *arguments, **options)
+
+        return method
+
+    methods: dict[str, Callable[..., Any]] = {
+        "execute_command": execute_command,
+        "pipeline": pipeline,
+        "client": client,
+        "mget_nonatomic": mget_nonatomic,
+        "mset_nonatomic": mset_nonatomic,
+        **{name: with_renamed_keys(name) for name in _METHODS_WITH_ONLY_KEYS},
+        **{name: with_confined_pipelines(name) for name in _MODULE_METHODS},
+        **{name: refused(name) for name in _REFUSED_METHODS},
+    }
+    return {name: method for name, method in methods.items() if hasattr(base, name)}
 
 
 def _db_of(client: Any) -> int:
@@ -167,13 +237,6 @@ def _may_leave_no_ttl(words: list[bytes]) -> bool:
     if words[0] == b"set":
         return not {word.lower() for word in words[3:]} & {b"ex", b"px", b"exat", b"pxat"}
     return words[0] not in {b"del", b"unlink", b"setex", b"psetex", b"expire", b"pexpire"}
-
-
-def _pattern_positions(words: list[bytes]) -> list[int]:
-    """Return the position of the key pattern of KEYS or SCAN."""
-    if words[0] == b"scan":
-        return [at for at in range(3, len(words), 2) if words[at - 1].lower() == b"match"]
-    return [1] if words[0] == b"keys" and len(words) > 1 else []
 
 
 def _encoded(word: Any) -> bytes:

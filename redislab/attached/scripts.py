@@ -18,6 +18,11 @@ local redis = (function(real)
         if harmless[name] then return end
         local keys = real.pcall('COMMAND', 'GETKEYS', ...)
         if #keys == 0 then refuse(name, 'COMMAND GETKEYS says ' .. (keys.err or 'no keys')) end
+        local elsewhere = name == 'MOVE' or name == 'MIGRATE'
+        for at, word in ipairs(name == 'COPY' and {...} or {}) do
+            if at > 3 and string.upper(word) == 'DB' then elsewhere = true end
+        end
+        if elsewhere then refuse(name, 'it writes to another database') end
         if name == 'SORT' or name == 'SORT_RO' then
             for _, word in ipairs({...}) do
                 if string.find(word, '*', 1, true) then keys[#keys + 1] = word end

@@ -110,9 +110,7 @@ def test_nothing_that_takes_a_lab_writes_outside_its_prefix(replicated, add_user
         takers = takers_of_labs()
         assert len(takers) > 30
         assert writes.keys() <= takers.keys()
-        prefix = lab.keys_prefix
         for name, taker in takers.items():
-            lab.keys_prefix = f"{prefix}{name}:"  # or an application would find another's rows
             if name in writes:
                 writes[name](taker)
                 continue
@@ -124,7 +122,6 @@ def test_nothing_that_takes_a_lab_writes_outside_its_prefix(replicated, add_user
                 result = taker(**given)
             if hasattr(result, "rows"):
                 press_all(result)
-        lab.keys_prefix = prefix
         assert stale_reads(lab, seconds=0.05).reads  # the meter stops earlier, at `lab.delay`
 
 
@@ -178,11 +175,13 @@ def keyspace():
         ("XGROUP CREATE a a 0", "XGROUP CREATE p:a a 0"),
         ("SCAN 0 COUNT 9 MATCH a*", "SCAN 0 COUNT 9 MATCH p:a*"),
         ("JSON.MSET a $ 1 b $ 2", "JSON.MSET p:a $ 1 p:b $ 2"),
-        ("PUBLISH p:a a", "PUBLISH p:a a"),
+        ("SCAN 0 COUNT 9", "SCAN 0 MATCH p:* COUNT 9"),
+        ("SORT a BY nosort GET #", "SORT p:a BY nosort GET #"),
     ],
 )
 def test_only_keys_get_the_prefix(command, sent):
-    assert " ".join(keyspace().rewrite(command.split())) == sent
+    words = keyspace().rewrite(command.split())
+    assert " ".join(each if isinstance(each, str) else each.decode() for each in words) == sent
 
 
 def test_a_script_gets_one_guard_and_its_keys_get_the_prefix():
@@ -205,6 +204,8 @@ def test_no_script_touches_foreign_keys(start, program):
         ("EVAL", "table.insert(KEYS,ARGV[1]) redis.call('del',unpack(KEYS))"),
         ("EVAL", "redis.call('set',KEYS[1]..':would-never-expire',1)"),
         ("EVAL", "redis.call('flushall')"),
+        ("EVAL", "redis.call('move',KEYS[1],1)"),
+        ("EVAL", "redis.call('copy',KEYS[1],KEYS[1],'db',1)"),
         ("EVAL", "return redis.call('sort',KEYS[1],'by','nosort','get','*')"),
         ("EVAL_RO", by_argument),
         ("EVALSHA", server.admin.script_load(by_tag)),
