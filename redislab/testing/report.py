@@ -5,9 +5,10 @@ PYTEST_DONT_REWRITE, as in the package.
 
 from __future__ import annotations
 
-import dis
 import inspect
+import re
 from collections.abc import Callable, Generator
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import wraps
 from typing import TYPE_CHECKING
@@ -114,8 +115,9 @@ def _uncalled(item: pytest.Item, evidence: Evidence) -> list[str]:
     named.update(name for mark in item.iter_markers("usefixtures") for name in mark.args)
     if set(getattr(getattr(item, "callspec", None), "params", ())) - {options.SEED_FIXTURE}:
         # Its parameters may choose among the faults that its code mentions, or choose none.
-        loads = (x.argval for x in dis.get_instructions(code) if x.opname.startswith("LOAD_"))
-        named -= {name for each in loads for name in (each if type(each) is tuple else [each])}
+        with suppress(OSError):
+            source = inspect.getsource(code)
+            named = {name for name in named if len(re.findall(rf"\b{name}\b", source)) < 2}
     called = {FAULT_TYPES[each.name].method for each in evidence.faults}
     return sorted((named & item.stash.get(_UNCALLED, set())) - called)
 

@@ -108,7 +108,11 @@ def test_the_faults_that_break_connections(project):
     play(project, [(name, BODIES[name]) for name in ("crash", "restart_node")] + OTHER_STYLES, 2)
 
 
-@pytest.mark.exhaustive
+def test_a_broken_tls_connection_counts_too(project):
+    play(project, OTHER_STYLES[-1:], 1, "--redislab-tls", "--redislab-env=CA=ca_file")
+
+
+@pytest.mark.exhaustive(repeats="test_the_faults_that_break_connections")
 @pytest.mark.parametrize("case", [*BODIES.items(), *OTHER_STYLES], ids=lambda case: case[0])
 def test_each_fault_fifty_times(project, case):
     play(project, [case], 25)

@@ -270,7 +270,7 @@ class Connection:
         self._output: list[bytes] = []
         self._unsent = 0
         self._all_sent = asyncio.Event()
-        self._is_streaming = False
+        self._is_streaming = self._has_quit = False
         self._ending = asyncio.Event()
 
     @property
@@ -349,17 +349,18 @@ class Connection:
 
         A plain `close` would leave that request to the kernel, which answers it with a reset.
         """
+        if self._client.is_closing():
+            return False
         if self._client.can_write_eof():
             self._client.write_eof()
-            return bool(await self._reader.read(1))
-        from ssl import SSLError
-
-        self._client.close()
-        try:
-            await self._client.wait_closed()
-        except SSLError:  # data has come in the place of the client's close_notify
-            return True
-        return False
+        elif self._has_quit:
+            return False  # `close` first sends the replies that TLS has buffered
+        else:
+            # TLS can't close one direction, and a server that dies doesn't say goodbye either.
+            under = self._client.get_extra_info("socket")
+            with socket.fromfd(under.fileno(), under.family, under.type) as sock:
+                sock.shutdown(socket.SHUT_WR)
+        return bool(await self._reader.read(1))
 
     async def _send_commands(self, server: asyncio.StreamWriter) -> None:
         parser, held = RequestParser(), bytearray()
@@ -372,6 +373,7 @@ class Connection:
                 parsed, self._is_streaming = [], True
             commands = [Command(self, words, words is parsed[-1]) for words in parsed]
             self._is_streaming |= any(map(_starts_streaming, commands))
+            self._has_quit |= bool(commands) and commands[-1].name == "QUIT"
             complete = len(held) - (0 if self._is_streaming else parser.unfinished)
             self._undelivered += commands
             if self._endpoint.interceptors and not self._is_streaming:

@@ -535,7 +535,8 @@ class Faults:
         with self._happening("faults.cold_cache", "") as fault:
             for name in masters:
                 self._roles.send(name, "FLUSHALL")
-        self._ledger.history[-1].is_void = is_void
+        injection = self._ledger.history[-1]
+        injection.is_void = is_void
         return fault
 
     @_through_the_lab
