@@ -137,7 +137,7 @@ def redis_faults(request: pytest.FixtureRequest, redis_lab: SentinelLab) -> Faul
 def _fault_fixture(row: FaultType) -> object:
     def fault(request: pytest.FixtureRequest, redis_faults: Faults) -> Callable[..., Fault]:
         method: Callable[..., Fault] = getattr(redis_faults, row.method)
-        return report.expecting_call(request.node, method)
+        return report.expecting_call(request.node, row.method, method)
 
     def fault_at_url(
         request: pytest.FixtureRequest, redis_faults: Faults, _redislab_deployment: Deployment

@@ -1,39 +1,68 @@
 """Keep a test from starting if the project's own `redis_url` leads past the lab.
 
+Fixtures empty their server, so this is no warning that a filter could turn off.
+
 PYTEST_DONT_REWRITE, as in the package.
 """
+
+from collections.abc import Generator
+from typing import Any
 
 import pytest
 
 from redislab.testing import session
 from redislab.testing.variables import ports_of
-from redislab.testing.verdict import fail_unless_allowed
 
 _SHADOWED = (
     "Your own fixture redis_url hides redislab's, and leads to another server. Use redislab_url"
-    " instead, or return it from your fixture."
+    " instead, or return it from your fixture. If you need that server too, rename your fixture."
 )
 _PARAMETER = (
     "The test's parameter redis_url hides redislab's fixture, and leads to another server than its"
     " faults do. Rename the parameter."
 )
+_ITEM = pytest.StashKey[pytest.Function]()
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Put the check before all of a test's fixtures, any of which may empty the server."""
-    if not isinstance(item, pytest.Function) or "redis_url" not in item.fixturenames:
-        return
-    has_variables = item.config.getoption("redislab_env") and not _is_parameter(item)
-    if has_variables or "redis_lab" in item.fixturenames:
-        item.fixturenames = list(dict.fromkeys(["_redislab_own_url", *item.fixturenames]))
+    if isinstance(item, pytest.Function):
+        item.config.stash[_ITEM] = item
+        if "redis_url" in item.fixturenames and _has_lab(item):
+            item.fixturenames = list(dict.fromkeys(["_redislab_own_url", *item.fixturenames]))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_fixture_setup(
+    fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
+) -> Generator[None, object, object]:
+    """Check before a fixture that a test asks for at run time, too."""
+    item = request.config.stash.get(_ITEM, None)
+    is_user = "redis_url" in fixturedef.argnames and fixturedef.argname != "redis_url"
+    if item is not None and is_user and _has_lab(item):
+        try:
+            _require_lab(item, request)
+        except pytest.fail.Exception as failure:
+            item.session.shouldfail = str(failure)  # pytest can't set this fixture up again
+            raise
+    return (yield)
 
 
 @pytest.fixture
 def _redislab_own_url(request: pytest.FixtureRequest) -> None:
-    url, addresses = str(request.getfixturevalue("redis_url")), session.addresses(request.config)
+    _require_lab(request.node, request)
+
+
+def _has_lab(item: pytest.Function) -> bool:
+    has_variables = item.config.getoption("redislab_env") and not _is_parameter(item)
+    return bool(has_variables) or "redis_lab" in item.fixturenames
+
+
+def _require_lab(item: pytest.Function, request: pytest.FixtureRequest) -> None:
+    url, addresses = str(request.getfixturevalue("redis_url")), session.addresses(item.config)
     if not (addresses and any(f":{port}" in url for port in ports_of(addresses))):
-        fail_unless_allowed(request.node, _PARAMETER if _is_parameter(request.node) else _SHADOWED)
+        pytest.fail(_PARAMETER if _is_parameter(item) else _SHADOWED, pytrace=False)
 
 
 def _is_parameter(item: pytest.Item) -> bool:

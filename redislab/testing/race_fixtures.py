@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from redislab.testing import IncompleteSearchWarning, InconclusiveSearchWarning
+from redislab.testing.report import expecting_call
 from redislab.testing.verdict import fail_unless_allowed
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ def find_race(
         result = races.find_race(_redislab_deployment, *actors, **options)
         return _enforced(request.node, result) if raises else result
 
-    return find
+    return expecting_call(request.node, "find_race", find)
 
 
 @pytest.fixture
@@ -62,7 +63,7 @@ def find_race_async(
         result = await races.find_race_async(_redislab_deployment, *actors, **options)
         return _enforced(request.node, result) if raises else result
 
-    return find
+    return expecting_call(request.node, "find_race_async", find)
 
 
 def _enforced(item: pytest.Item, result: RaceResult) -> RaceResult:

@@ -54,15 +54,15 @@ def watch(item: pytest.Item, lab: Lab, addresses: Addresses | None) -> None:
     item.stash[_WATCH] = _Watch(Evidence(lab), addresses)
 
 
-def expecting_call[**P, T](item: pytest.Item, fault: Callable[P, T]) -> Callable[P, T]:
-    """Return a fault for a test to call. A call counts even if the lab refuses it."""
+def expecting_call[**P, T](item: pytest.Item, name: str, fault: Callable[P, T]) -> Callable[P, T]:
+    """Return a fault or a search for a test to call. A call counts even if the lab refuses it."""
     uncalled = item.stash.setdefault(_UNCALLED, set())
-    uncalled.add(fault.__name__)
+    uncalled.add(name)
 
     @wraps(fault)
     def call(*args: P.args, **kwargs: P.kwargs) -> T:
         __tracebackhide__ = True
-        uncalled.discard(fault.__name__)
+        uncalled.discard(name)
         return fault(*args, **kwargs)
 
     return call

@@ -19,14 +19,20 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from redislab.testing import kept_addresses
+
 if TYPE_CHECKING:
     from redislab.deployment import Addresses, Deployment
 
 _REDIRECTED = (
     "{name} no longer leads to the lab, but to {elsewhere}, where tests could destroy real data."
-    " It changed {when}. Only a test may change it, with monkeypatch. Elsewhere, use"
-    " os.environ.setdefault, load_dotenv without override=True, pytest-env's prefix D:, and no"
-    " env_override_existing_values for pytest-dotenv. Another database number is fine."
+    " It changed {when}. Only a test, or a fixture in its own file, may change it with monkeypatch."
+    " Elsewhere, use os.environ.setdefault, load_dotenv without override=True, pytest-env's prefix"
+    " D:, and no env_override_existing_values for pytest-dotenv. Another database number is fine."
+)
+_KEPT = (
+    "{test} has imported a module while {names} didn't lead to the lab. So {variable} keeps another"
+    " address, where tests could destroy real data. Reload the module once the change is undone."
 )
 _COLLECTING = "during collection, in a test module, a conftest.py or a plugin"
 _DEFAULT = "the application's default server"
@@ -42,6 +48,7 @@ class _Variables:
         problem: The first change. It stays, because a client may have kept that address.
         borrowed: The names and values that the current test has set; None for a deletion.
         covered: Where those variables led that have the lab's address for the test's teardown.
+        modules: The modules that were there before the current test.
         is_calling: Whether the test's own function is running.
     """
 
@@ -51,6 +58,7 @@ class _Variables:
     problem: str = ""
     borrowed: set[tuple[str, str | None]] = dataclasses.field(default_factory=set)
     covered: dict[str, str] = dataclasses.field(default_factory=dict)
+    modules: dict[str, object] = dataclasses.field(default_factory=dict)
     is_calling: bool = False
 
     def changed(self) -> dict[str, str]:
@@ -132,6 +140,8 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Set up no further test."""
     _stop_if_changed(item.session, "between two tests")
+    if (variables := item.config.stash.get(_VARIABLES, None)) is not None:
+        variables.modules = kept_addresses.module_specs()
 
 
 @pytest.hookimpl(wrapper=True)
@@ -179,6 +189,13 @@ def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
         for name, elsewhere in variables.covered.items():
             if os.environ.get(name) == variables.respelled(name):
                 variables.note(name, elsewhere, f"in {item.name}, and stayed so")
+        urls = {value for _, value in variables.borrowed if value and "://" in value}
+        ports = ports_of(variables.deployment.addresses)
+        if not variables.problem and (
+            kept := kept_addresses.keeper(variables.modules, urls, ports)
+        ):
+            names = " and ".join(variables.covered)
+            variables.problem = _KEPT.format(test=item.name, names=names, variable=kept)
         variables.borrowed, variables.covered = set(), {}
     _stop_if_changed(item.session, f"in {item.name}")
     return result

@@ -114,6 +114,36 @@ def test_a_test_may_change_a_variable_for_itself(run, project, deployments):
     run(source, "--redislab-env=MY_URL --redislab-env=MY_PORT=port").assert_outcomes(passed=4)
 
 
+@pytest.mark.parametrize(
+    ("code", "change", "is_kept"),
+    [
+        ("cache = redis.from_url(URL or 'redis://usual.invalid:6379')", "delenv('MY_URL')", True),
+        ("CACHES = {'default': {'LOCATION': URL}}", "setenv('MY_URL', 'redis://usual')", True),
+        ("size = len(URL)", "setenv('MY_URL', 'redis://usual')", False),
+    ],
+)
+@pytest.mark.parametrize("is_reloaded", [False, True])
+def test_a_module_may_not_keep_a_tests_change(
+    run, project, deployments, code, change, is_kept, is_reloaded
+):
+    project.makepyfile(shop=f"import os, redis; URL = os.environ.get('MY_URL'); {code}; del URL")
+    source = f"""
+        import importlib, shop
+
+        def test_settings(request):
+            if {is_reloaded}:
+                request.addfinalizer(lambda: importlib.reload(shop))
+            request.getfixturevalue("monkeypatch").{change}
+            importlib.reload(shop)
+
+        def test_next(): pass
+    """
+    result = run(source, "--redislab-env=MY_URL")
+    is_stopped = is_kept and not is_reloaded
+    assert ("keeps another address" in result.stdout.str()) == is_stopped
+    result.assert_outcomes(passed=1 if is_stopped else 2, errors=int(is_stopped))
+
+
 @pytest.mark.parametrize("how", ["-p", "entry point", "-p before ours"])
 def test_no_other_plugin_reads_the_usual_address(project, deployments, monkeypatch, how):
     monkeypatch.setenv("MY_URL", "redis://usual.invalid")

@@ -90,8 +90,9 @@ def test_the_mark_works_with_context_aware_warnings(project, monkeypatch):
     result.stdout.fnmatch_lines(["FAILED *::test_plain*"])
 
 
+@pytest.mark.parametrize("is_autouse", [True, False])
 @pytest.mark.parametrize("scope", ["function", "session"])
-def test_no_fixture_gets_a_url_that_leads_past_the_lab(run, deployments, scope):
+def test_no_fixture_gets_a_url_that_leads_past_the_lab(run, deployments, scope, is_autouse):
     source = f"""
         import pytest
 
@@ -99,15 +100,16 @@ def test_no_fixture_gets_a_url_that_leads_past_the_lab(run, deployments, scope):
         def redis_url():
             return "redis://usual.invalid"
 
-        @pytest.fixture(scope="{scope}", autouse=True)
+        @pytest.fixture(scope="{scope}", autouse={is_autouse})
         def client(redis_url):
             print("FLUSHED")
 
-        def test_first(): pass
-        def test_second(): pass
+        def test_first(request): request.getfixturevalue("client")
+        def test_second(request): request.getfixturevalue("client")
     """
-    result = run(source, "--redislab-env=MY_URL -s")
-    result.assert_outcomes(errors=2)
+    result = run(source, "--redislab-env=MY_URL -s -Wignore::redislab.testing.NoEvidenceWarning")
+    texts = [text[:16] for text in failures_in(result).values()]
+    assert texts == ["Your own fixture"] * (2 if is_autouse else 1)
     assert "FLUSHED" not in result.stdout.str()
 
 
@@ -212,14 +214,20 @@ def test_a_search_fails_unless_it_is_told_not_to(run, deployments, monkeypatch, 
         "incomplete": "reasons=('limit',)",
         "inconclusive": "mistakes=('no data',)",
     }
+    fixture = "find_race_async" if "async" in call else "find_race"
     tests = [
-        f"def test_{name}(find_race, find_race_async):"
+        f"def test_{name}({fixture}):"
         f" warnings.simplefilter('ignore'); assert {call.format(words)}.orders_tried"
         for name, words in cases.items()
     ]
-    source = "\n".join(["import asyncio, warnings", *tests])
+    source = "\n".join(["import asyncio, warnings", *tests, f"def test_unused({fixture}): pass"])
     result = run(source, "--tb=short")
-    assert [*failures_in(result)] == ["test_fails", "test_incomplete", "test_inconclusive"]
+    assert [*failures_in(result)] == [
+        "test_fails",
+        "test_incomplete",
+        "test_inconclusive",
+        "test_unused",
+    ]
     result.stdout.fnmatch_lines(["E*AssertionError*", "E*.IncompleteSearch*", "E*.Inconclusive*"])
     result.stdout.no_fnmatch_line("*race_fixtures.py*")
     result = run(source, "-k incomplete -Wignore::redislab.testing.IncompleteSearchWarning")
