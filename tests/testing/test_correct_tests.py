@@ -112,6 +112,7 @@ def test_a_broken_tls_connection_counts_too(project):
     play(project, OTHER_STYLES[-1:], 1, "--redislab-tls", "--redislab-env=CA=ca_file")
 
 
+@pytest.mark.timeout(900)
 @pytest.mark.exhaustive(repeats="test_the_faults_that_break_connections")
 @pytest.mark.parametrize("case", [*BODIES.items(), *OTHER_STYLES], ids=lambda case: case[0])
 def test_each_fault_fifty_times(project, case):

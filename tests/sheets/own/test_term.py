@@ -135,6 +135,7 @@ STEPS = st.one_of(
 )
 
 
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("terms", sweep([12, 200], always=[12]))
 def test_any_order_of_runs_ends_like_one_fresh_run(notebooks, tmp_path_factory, terms):
     @settings(max_examples=terms, suppress_health_check=list(HealthCheck), deadline=None)
