@@ -2,15 +2,17 @@
 
 import json
 import math
+import re
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from functools import partial
-from itertools import count
+from itertools import count, product
 from typing import Any
 
 from redislab import SingleLab
-from redislab.i18n import tr
-from redislab.lessons.caching.shop import open_shop
+from redislab.caching.interception import Call, intercept_calls
+from redislab.i18n import join_sentences, tr
+from redislab.lessons.caching.shop import PRODUCTS, open_shop, record_queries
 from redislab.views import Curve, Figure, Limit, Outcome, Slider, exercise, require
 from redislab.views.lessons.deploy import DeployView
 
@@ -27,7 +29,9 @@ _Function = Callable[..., Any]
 _Request = Callable[[Any, Any], Any]  # takes the cache and the database
 
 _PRODUCTS, _READS_PER_SECOND, _CAPACITY = 10_000, 2_000, 500
-_UNORDERED = ("pipeline", "keys", "scan", "scan_iter")
+_PRICE_KEY = re.compile(r"v\d+:price:\d+")
+_PRICES = {number: price for number, _, _, price in PRODUCTS}
+_LEASE_GAPS = 6  # after which another reader's lease ends, so that an answer may wait for it
 
 
 def opening_view() -> DeployView:
@@ -89,10 +93,17 @@ def check_decode(decode: _Function) -> str:
         "0": 0,
         '{"amount": 0, "currency": "USD"}': 0,
         '{"currency": "USD", "sale": true, "amount": 8}': 8,
+        "1250": 1250,
         '{"cents": 4000}': None,
         '{"amount": 37, "currency": "EUR"}': None,
         "[40]": None,
         "40 USD": None,
+        '{"currency": "USD"}': None,
+        '{"cents": 4000, "currency": "USD"}': None,
+        '{"amount": 40}': None,
+        '{"amount": 37, "currency": "GBP", "converted_from": "USD"}': None,
+        '"forty"': None,
+        "null": None,
     }
     for text, wanted in cases.items():
         try:
@@ -114,24 +125,13 @@ def check_decode(decode: _Function) -> str:
 @exercise
 def check_job(job: _Function, read_old: _Function, read_new: _Function) -> str:
     """Check a job that adds $5 to a price, while workers read both prefixes."""
-    old, new = (partial(_read, each, 2) for each in (read_old, read_new))
-
-    def write(cache: Any, db: Any) -> None:
-        job(cache, db, 2)
-
     with _open_shop_and_cache() as shop:
-        shop.reset(old, new, partial(_read, read_new, 1))
-        write(shop.cache_with_gaps(lambda: None), shop.writer_db)
-        require(shop.price(2) == 35, tr("The job should add $5 to the price, and commit."))
-        require(
-            shop.cache.exists("v2:price:1"), tr("The job also deleted another product's price.")
-        )
-        require(
-            old(shop.cache, shop.db) == new(shop.cache, shop.db) == 35,
-            tr("After the job, a worker still showed the old price. Which keys are in use?"),
-        )
-        for reader in (old, new):
-            for _ in shop.interruptions(write, reader, before=(old, new), outer_writes=True):
+        for number in (2, 5):
+            _check_job_alone(shop, job, (read_old, read_new), number)
+        old, new = (partial(_call, each, 2) for each in (read_old, read_new))
+        write = partial(_call, job, 2)
+        for reader, before in product((old, new), ((old, new), ())):
+            for _ in shop.interruptions(write, reader, before=before):
                 require(
                     old(shop.cache, shop.db) == new(shop.cache, shop.db) == 35,
                     tr(
@@ -140,7 +140,7 @@ def check_job(job: _Function, read_old: _Function, read_new: _Function) -> str:
                     ),
                 )
         shop.reset()
-        write(shop.cache, shop.writer_db)
+        shop.run(write)
         require(
             not shop.cache.dbsize(),
             tr("Delete the keys instead of setting them, because writers can overtake each other."),
@@ -151,117 +151,208 @@ def check_job(job: _Function, read_old: _Function, read_new: _Function) -> str:
 @exercise
 def check_reader(read_new: _Function, read_old: _Function, update: _Function) -> str:
     """Check a reader that fills the prefix v3 from v2, against an update at each of its steps."""
-    old, new = (partial(_read, each, 2) for each in (read_old, read_new))
-
-    def write(cache: Any, db: Any) -> None:
-        update(cache, db, 2, 35, ["v2", "v3"])
-
     with _open_shop_and_cache() as shop:
-        for before in ((), (old,), (lambda cache, _: cache.set("v2:price:2", "lease:1"),)):
-            shop.reset(*before)
-            require(
-                new(shop.cache, shop.db) == new(shop.cache, shop.db) == 30,
-                tr("It should return the price in dollars, on a miss and on a hit."),
-            )
-            require(
-                json.loads(shop.cache.get("v3:price:2") or "null") == {"cents": 3000},
-                tr(
-                    "For $30, {key} should hold {value}.", key="v3:price:2", value='{"cents": 3000}'
-                ),
-            )
-            require(shop.cache.ttl("v3:price:2") > 0, tr("The new key needs a TTL."))
-        shop.reset(old)
-        queries: list[str] = []
-        shop.db.set_trace_callback(queries.append)
-        new(shop.cache, shop.db)
-        shop.db.set_trace_callback(None)
-        require(not queries, tr("It queried the database, although the old key had the price."))
-        require(shop.cache.exists("v2:price:2"), tr("The old workers still need their key."))
-        for before in ((), (old,)):
-            for _ in shop.interruptions(new, write, before=before, outer_writes=False):
-                require(
-                    new(shop.cache, shop.db) == 35,
-                    tr(
-                        "An update came between two of your steps, and the old price stayed in "
-                        "the cache. Do you take the lease before you read the old key or the row?"
-                    ),
-                )
+        for number in (2, 5):
+            _check_reader_alone(shop, read_new, read_old, number)
+        _check_interrupted_reader(shop, read_new, read_old, update)
+        _check_lease_and_ttl(shop, read_new, read_old)
     return tr("The new prefix fills from the old one, and no update leaves it stale.")
 
 
-def _read(read: _Function, product: int, cache: Any, db: Any) -> Any:
-    return read(cache, db, product)
+def _check_job_alone(
+    shop: _Shop, job: _Function, readers: tuple[_Function, _Function], number: int
+) -> None:
+    """Require that a job changes one price, whichever of its keys are cached."""
+    old, new = (partial(_call, each, number) for each in readers)
+    others = [partial(_call, each, 1) for each in readers]
+    prices = _PRICES | {number: _PRICES[number] + 5}
+    for before in ((old, new), (old,), (new,)):
+        shop.reset(*before, *others)
+        shop.run(partial(_call, job, number))
+        require(
+            not any(map(_has_no_order, shop.calls)),
+            tr(
+                "Name each key in a command of its own. In a Cluster, the keys may be on "
+                "different servers, and nothing else keeps their order."
+            ),
+        )
+        require(
+            dict(shop.db.execute("SELECT id, price FROM products")) == prices,
+            tr("The job should add $5 to the price, and commit."),
+        )
+        require(
+            shop.cache.exists("v1:price:1", "v2:price:1") == 2,
+            tr("The job also deleted another product's price."),
+        )
+        require(
+            old(shop.cache, shop.db) == new(shop.cache, shop.db) == prices[number],
+            tr("After the job, a worker still showed the old price. Which keys are in use?"),
+        )
 
 
-class _CacheWithGaps:
-    """A client that calls a function before and after each command."""
+def _has_no_order(call: Call) -> bool:
+    """Return whether a command, script or pipeline searches for keys or names several."""
+    return call[0] in ("KEYS", "SCAN") or len(set(_PRICE_KEY.findall(str(call)))) > 1
 
-    def __init__(self, cache: Any, gap: Callable[[], None]) -> None:
-        self._cache, self._gap = cache, gap
 
-    def __getattr__(self, name: str) -> _Function:
-        def call(*args: Any, **kwargs: Any) -> Any:
+def _check_reader_alone(shop: _Shop, read_new: _Function, read_old: _Function, number: int) -> None:
+    """Require the price on a miss and on a hit, whatever the two keys hold."""
+    old, new = (partial(_call, each, number) for each in (read_old, read_new))
+    old_key, new_key, price = f"v2:price:{number}", f"v3:price:{number}", _PRICES[number]
+    problem = tr("It should return the price in dollars, on a miss and on a hit.")
+
+    for before in ((), (old,), (partial(_take_lease, old_key),)):
+        shop.reset(*before)
+        with record_queries(shop.own_db) as queries:
+            _require_price(shop.run(new), (price,), problem)
+        _require_price(shop.run(new), (price,), problem)
+        value = {"cents": price * 100}
+        require(
+            json.loads(shop.cache.get(new_key) or "null") == value,
+            tr(
+                "For ${price}, {key} should hold {value}.",
+                price=price,
+                key=new_key,
+                value=json.dumps(value),
+            ),
+        )
+        require(shop.cache.ttl(new_key) > 0, tr("The new key needs a TTL."))
+        if old in before:
+            require(not queries, tr("It queried the database, although the old key had the price."))
+            require(shop.cache.exists(old_key), tr("The old workers still need their key."))
+            _require_price(old(shop.cache, shop.db), (price,), tr("It changed the old key."))
+        shop.cache.delete(old_key)
+        with record_queries(shop.own_db) as queries:
+            _require_price(shop.run(new), (price,), problem)
+        require(not queries, tr("It queried the database, although the new key had the price."))
+
+
+def _check_interrupted_reader(
+    shop: _Shop, read_new: _Function, read_old: _Function, update: _Function
+) -> None:
+    """Require the price when an update, or the end of the old key, comes between two commands."""
+    old, new = (partial(_call, each, 2) for each in (read_old, read_new))
+
+    def write(cache: Any, _db: Any) -> None:
+        update(cache, shop.own_db, 2, 35, ["v2", "v3"])
+
+    def evict(cache: Any, _db: Any) -> None:
+        cache.delete("v2:price:2")
+
+    for before in ((), (old,), (old, new)):
+        for got in shop.interruptions(new, write, before=before):
+            _require_price(got, (30, 35), tr("A price changed between two of your commands."))
             require(
-                name not in _UNORDERED and not (name in ("delete", "unlink") and len(args) > 1),
+                shop.run(new) == shop.run(new) == 35,
                 tr(
-                    "Name each key in a command of its own. In a Cluster, the keys may be on "
-                    "different servers, and nothing else keeps their order."
+                    "An update came between two of your steps, and the old price stayed in "
+                    "the cache. Do you take the lease before you read the old key or the row?"
                 ),
             )
-            self._gap()
-            reply = getattr(self._cache, name)(*args, **kwargs)
-            self._gap()
-            return reply
+    problem = tr("The old key expired between two of your commands.")
+    for got in shop.interruptions(new, evict, before=(old,)):
+        _require_price(got, (30,), problem)
+        _require_price(shop.run(new), (30,), problem)
+        require(
+            shop.cache.ttl("v3:price:2") != -1,
+            join_sentences([problem, tr("The new key needs a TTL.")]),
+        )
 
-        return call
+
+def _check_lease_and_ttl(shop: _Shop, read_new: _Function, read_old: _Function) -> None:
+    """Require the price during another reader's lease, and a copy that expires with its source."""
+    old, new = (partial(_call, each, 2) for each in (read_old, read_new))
+    shop.reset(partial(_take_lease, "v3:price:2"))
+    gaps = count()
+    got = shop.run(new, lambda: next(gaps) == _LEASE_GAPS and shop.cache.delete("v3:price:2"))
+    _require_price(got, (30,), tr("Another reader had the lease on the new key."))
+    shop.reset(old)
+    shop.cache.expire("v2:price:2", 100)
+    shop.run(new)
+    ttl = shop.cache.ttl("v3:price:2")
+    require(
+        ttl <= 101,  # TTLs are rounded to seconds
+        tr(
+            "The old key had 100 s left, but its copy got {ttl} s, so the keys that are copied "
+            "during a deploy would expire together.",
+            ttl=ttl,
+        ),
+    )
+
+
+def _take_lease(key: str, cache: Any, _db: Any) -> None:
+    cache.set(key, "lease:1", ex=10)
+
+
+def _require_price(got: object, prices: tuple[int, ...], problem: str) -> None:
+    result = tr("The price is ${price}, but the read returned {got!r}.", price=prices[-1], got=got)
+    require(got in prices, join_sentences([problem, result]))
+
+
+def _call(function: _Function, number: int, cache: Any, db: Any) -> Any:
+    return function(cache, db, number)
 
 
 class _Shop:
-    """A cache, and a database whose readers see only what its writer has committed."""
+    """A cache and a database, with one connection to each for the answer, and one for the others.
 
-    def __init__(self, cache: Any, writer_db: Any, reader_db: Any) -> None:
-        self.cache, self.writer_db, self._reader_db = cache, writer_db, reader_db
+    The others see only what has been committed on `own_db`.
+    """
+
+    def __init__(self, lab: SingleLab, own_db: Any, other_db: Any) -> None:
+        self.cache: Any = lab.client(decode_responses=True)
+        self._own_cache = lab.client(decode_responses=True)
+        self.own_db, self._other_db = own_db, other_db
+        self.calls: list[Call] = []  # of the last `run`
 
     @property
     def db(self) -> Any:
-        if not self.writer_db.in_transaction:
-            self.writer_db.backup(self._reader_db)
-        return self._reader_db
-
-    def price(self, product: int) -> Any:
-        return self.db.execute("SELECT price FROM products WHERE id = ?", [product]).fetchone()[0]
-
-    def cache_with_gaps(self, gap: Callable[[], None]) -> _CacheWithGaps:
-        return _CacheWithGaps(self.cache, gap)
+        if not self.own_db.in_transaction:
+            self.own_db.backup(self._other_db)
+        return self._other_db
 
     def reset(self, *requests: _Request) -> None:
         """Start over, and run some requests."""
         self.cache.flushall()
         with closing(open_shop()) as fresh:
-            fresh.backup(self.writer_db)
+            fresh.backup(self.own_db)
+        db = self.db
         for request in requests:
-            request(self.cache, self.db)
+            request(self.cache, db)
+
+    def run(self, answer: _Request, gap: Callable[[], object] = lambda: None) -> Any:
+        """Return an answer's result, and call `gap` before and after each of its commands."""
+        self.calls = []
+
+        def hook(call: Call, send: Callable[[], object]) -> object:
+            self.calls.append(call)
+            gap()
+            reply = send()
+            gap()
+            return reply
+
+        with intercept_calls(self._own_cache, hook):
+            return answer(self._own_cache, self.own_db)
 
     def interruptions(
-        self, outer: _Request, inner: _Request, *, before: tuple[_Request, ...], outer_writes: bool
-    ) -> Iterator[None]:
-        """Run all of `inner` in each gap of `outer` in turn, and yield after each run."""
+        self, answer: _Request, other: _Request, *, before: tuple[_Request, ...]
+    ) -> Iterator[Any]:
+        """Run all of `other` in each gap of an answer in turn, and yield the answer's results."""
         for chosen in count():
             self.reset(*before)
             gaps = count()
 
             def gap(gaps: Iterator[int] = gaps, chosen: int = chosen) -> None:
                 if next(gaps) == chosen:
-                    inner(self.cache, self.db if outer_writes else self.writer_db)
-                    self.price(1)  # lets the paused reader see a commit
+                    other(self.cache, self.db)
 
-            outer(self.cache_with_gaps(gap), self.writer_db if outer_writes else self.db)
+            result = self.run(answer, gap)
             if next(gaps) <= chosen:
                 return
-            yield
+            yield result
 
 
 @contextmanager
 def _open_shop_and_cache() -> Iterator[_Shop]:
-    with SingleLab() as lab, closing(open_shop()) as writer, closing(open_shop()) as reader:
-        yield _Shop(lab.client(decode_responses=True), writer, reader)
+    with SingleLab() as lab, closing(open_shop()) as own, closing(open_shop()) as other:
+        yield _Shop(lab, own, other)

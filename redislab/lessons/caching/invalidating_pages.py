@@ -1,15 +1,17 @@
 """The checkers and figures of lesson 7.12, Invalidating Pages."""
 
-import sqlite3
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Iterator
 from functools import partial
-from itertools import count
+from itertools import combinations, count, product
 from typing import Any
 
 from redislab import SingleLab
-from redislab.i18n import tr, tr_noop
+from redislab.caching.interception import Call, intercept_calls
+from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.core.arguments import WorldName
-from redislab.lessons.caching.shop import MemoryDatabase, open_shop
+from redislab.lessons.caching.new_process import new_process
+from redislab.lessons.caching.shop import open_shop, record_queries
 from redislab.views import Bar, Figure, Outcome, Slider, Table, exercise, expect, require
 from redislab.views.lessons.cached_pages import CachedPagesView
 
@@ -23,6 +25,8 @@ __all__ = [
     "slow_reader_table",
 ]
 
+_Comparison = tuple[str, str, str]  # two categories and a currency
+
 _REQUEST = {
     "category": "kitchen",
     "currency": "USD",
@@ -31,9 +35,17 @@ _REQUEST = {
     "session": "ann",
     "utm_source": "newsletter",
 }
-_OTHER_PAGE = {"category": "office", "currency": "EUR", "page": 2, "per_page": 24}
+# The values resemble each other, so that no part of one can stand for it.
+_OTHER_PAGES: dict[str, tuple[object, ...]] = {
+    "category": ("office", "kitchenware", "kittens", "outdoor-kitchen", "garden"),
+    "currency": ("EUR", "UAH", "AUD", "USN", "UYU"),
+    "page": (2, 11, 101),
+    "per_page": (24, 13, 120),
+}
 _SAME_PAGE = {"session": "bob", "utm_source": "poster"}
 _KETTLE, _LAMP = 1, 4
+_RATES = {"USD": 1, "EUR": 0.9}  # as in the lesson's `render`
+_LISTED_PRODUCT = re.compile(r"[A-Z][a-z]+ \d+\.\d\d [A-Z]{3}")
 
 
 def opening_view(seed: int) -> CachedPagesView:
@@ -67,30 +79,23 @@ def cost_figure() -> Figure:
     )
 
 
-class _SlowDatabase:
-    """A shop in which something happens right after a query has read its rows."""
-
-    def __init__(self, db: sqlite3.Connection, query: int, event: Callable[[], object]) -> None:
-        self._db, self._query, self._event = db, query, event
-        self.queries = 0
-
-    def execute(self, *args: Any) -> sqlite3.Cursor:
-        snapshot = MemoryDatabase()  # a cursor reads its rows only when asked
-        self._db.backup(snapshot)
-        self.queries += 1
-        if self.queries == self._query:
-            self._event()
-        return snapshot.execute(*args)
-
-
 def slow_reader_table(
     world: WorldName, category_page: Callable[..., Any], set_price: Callable[..., Any]
 ) -> Table:
     """Let an update overtake a reader, then evict the version, and show what readers get."""
     with SingleLab(world) as lab:
         server, cache, db = lab.server, lab.client(decode_responses=True), open_shop()
-        slow = _SlowDatabase(db, 1, lambda: set_price(cache, db, _KETTLE, 35))
-        pages = [category_page(cache, each, "kitchen", "USD") for each in (slow, db)]
+        writer = lab.client(decode_responses=True)
+
+        def overtake(_: Call, send: Callable[[], object]) -> object:
+            if queries:
+                set_price(writer, db, _KETTLE, 35)
+                queries.clear()
+            return send()
+
+        with record_queries(db) as queries, intercept_calls(cache, overtake):
+            pages = [category_page(cache, db, "kitchen", "USD")]
+        pages.append(category_page(cache, db, "kitchen", "USD"))
         cache.delete("version:kitchen")
         pages.append(category_page(cache, db, "kitchen", "USD"))
     expect(["Kettle 35" in str(page) for page in pages] == [False, True, True])
@@ -105,14 +110,18 @@ def check_key(page_key: Callable[..., Any]) -> str:
     """Check that two requests share a key exactly if they get the same page."""
     key = page_key(dict(_REQUEST))
     require(isinstance(key, str), tr("Return the key as a string."))
-    for field, value in _OTHER_PAGE.items():
-        require(
-            page_key(_REQUEST | {field: value}) != key,
-            tr(
-                "Requests that differ in {field} share a key, so one gets the other's page.",
-                field=field,
-            ),
-        )
+    for field, values in _OTHER_PAGES.items():
+        for one, other in combinations((_REQUEST[field], *values), 2):
+            require(
+                page_key(_REQUEST | {field: one}) != page_key(_REQUEST | {field: other}),
+                tr(
+                    "Requests that differ in {field} ({one} and {other}) share a key, so one gets "
+                    "the other's page.",
+                    field=field,
+                    one=one,
+                    other=other,
+                ),
+            )
     for field, value in _SAME_PAGE.items():
         require(
             page_key(_REQUEST | {field: value}) == key,
@@ -140,6 +149,13 @@ def check_key(page_key: Callable[..., Any]) -> str:
         page_key(dict(reversed(_REQUEST.items()))) == key,
         tr("The same fields in another order get another key, which is a needless miss."),
     )
+    with new_process(page_key, salt=1):
+        key = page_key(dict(_REQUEST))
+    with new_process(page_key, salt=2):
+        require(
+            page_key(dict(_REQUEST)) == key,
+            tr("Python's hash() of a string differs from process to process."),
+        )
     return tr("Requests share a key exactly when they get the same page.")
 
 
@@ -147,50 +163,10 @@ def check_key(page_key: Callable[..., Any]) -> str:
 def check_comparison(comparison_page: Callable[..., Any]) -> str:
     """Check that a page of two categories is cached, and is fresh after either one changes."""
     with SingleLab() as lab:
-        cache: Any = lab.client(decode_responses=True)
-        db, prices = open_shop(), count(101)
-
-        def read(source: object = db, currency: str = "USD") -> str:
-            return str(comparison_page(cache, source, "kitchen", "office", currency))
-
-        def change(product: int, category: str) -> None:
-            with db:
-                db.execute("UPDATE products SET price = ? WHERE id = ?", (next(prices), product))
-            cache.delete(f"version:{category}")
-
-        def is_fresh() -> bool:
-            page = read()
-            rows = db.execute("SELECT name, price FROM products")
-            return all(f"{name} {price}.00" in page for name, price in rows)
-
-        require(is_fresh(), tr("Return the products of both categories, as render() lists them."))
-        counting = _SlowDatabase(db, 0, lambda: None)
-        require(
-            read(counting) == read() and not counting.queries,
-            tr("The second read queried the database again."),
-        )
-        require("EUR" in read(currency="EUR"), tr("A customer who pays in euros got dollars."))
-        require(
-            all(cache.ttl(key) != -1 for key in cache.scan_iter()),
-            tr("A key has no TTL, so the pages of old versions would pile up."),
-        )
-        for product, category in ((_KETTLE, "kitchen"), (_LAMP, "office")):
-            change(product, category)
-            require(
-                is_fresh(),
-                tr("A price in {category} changed, and the page stayed stale.", category=category),
-            )
-        for product, category in ((_KETTLE, "kitchen"), (_LAMP, "office")):
-            for query in (1, 2):
-                cache.flushall()
-                read(_SlowDatabase(db, query, partial(change, product, category)))
-                require(
-                    is_fresh(),
-                    tr(
-                        "A price changed just after your query, and the old page was stored "
-                        "under the new version. Read both versions before any query."
-                    ),
-                )
+        trial = _ComparisonTrial(lab, comparison_page)
+        trial.check_misses_and_hits()
+        trial.check_updates()
+        trial.check_overtaking()
     return tr("The page is cached, and a change in either category invalidates it.")
 
 
@@ -199,54 +175,206 @@ def check_sale(start_sale: Callable[..., Any]) -> str:
     """Check that a bulk update invalidates exactly the categories that it changes."""
     with SingleLab() as lab:
         for minimum in (25, 40, 50, 500):
-            _try_sale(lab.client(decode_responses=True), start_sale, minimum)
+            _SaleTrial(lab, start_sale).run(minimum)
     return tr("Every category that changed got a new version after the commit, and no other did.")
 
 
-def _try_sale(cache: Any, start_sale: Callable[..., Any], minimum: int) -> None:
-    db, tokens = open_shop(), count()
+class _ComparisonTrial:
+    """Calls a reader's `comparison_page`, and compares each page with the database."""
 
-    def prices() -> dict[str, list[int]]:
-        found: dict[str, list[int]] = {}
-        for category, price in db.execute("SELECT category, price FROM products ORDER BY id"):
-            found.setdefault(category, []).append(price)
-        return found
+    def __init__(self, lab: SingleLab, comparison_page: Callable[..., Any]) -> None:
+        self._function, self._db, self._prices = comparison_page, open_shop(), count(101)
+        self._cache: Any = lab.client(decode_responses=True)
+        self._admin: Any = lab.client(decode_responses=True)
+        with self._db:  # a third category, which a key must not confuse with the kitchen
+            self._db.execute("INSERT INTO products VALUES (7, 'Kite', 'kids', 12)")
 
-    before = prices()
-    committed = dict(before)
-    pages: dict[str, list[int]] = {}  # by version
-
-    def visit() -> None:
-        for category, page in committed.items():
-            version = f"token{next(tokens)}"
-            if cache.set(f"version:{category}", version, nx=True):
-                pages[version] = page
-
-    def before_statement(sql: str) -> None:
-        if sql.upper().startswith("COMMIT"):  # the last moment at which readers get the old rows
-            visit()
-            committed.update(prices())
-
-    cache.flushall()
-    visit()
-    versions = {category: cache.get(f"version:{category}") for category in before}
-    db.set_trace_callback(before_statement)
-    start_sale(cache, db, minimum)
-    require(not db.in_transaction, tr("The update was never committed."))
-    for category, page in prices().items():
+    def check_misses_and_hits(self) -> None:
+        """Require each page on a miss, on a hit, and among the other pages."""
+        pairs = [("kitchen", "office"), ("office", "kitchen"), ("kids", "office")]
+        pairs.append(("kitchen", "kids"))
+        pages = {}
+        for pair, currency in product(pairs, _RATES):
+            request = (*pair, currency)
+            self._admin.flushall()
+            problem = tr("Return the products of both categories, as render() lists them.")
+            pages[request] = self._require_fresh(request, problem)
+            with record_queries(self._db) as queries:
+                self._require_page(request, pages[request], tr("A hit differs from the miss."))
+            require(not queries, tr("The second read queried the database again."))
+        for request, page in pages.items():
+            problem = tr("With other pages cached, it differs. Does the key name every argument?")
+            self._require_page(request, page, problem)
         require(
-            page == [each - 5 if each >= minimum else each for each in before[category]],
+            all(self._admin.ttl(key) != -1 for key in self._admin.scan_iter()),
+            tr("A key has no TTL, so the pages of old versions would pile up."),
+        )
+
+    def check_updates(self) -> None:
+        """Require fresh pages after each update, also after a second one in the same category."""
+        for product_id, category in ((_KETTLE, "kitchen"), (_LAMP, "office")) * 2:
+            self._change(product_id, category)
+            problem = tr(
+                "A price in {category} changed, and the page stayed stale.", category=category
+            )
+            for currency in (*_RATES, *_RATES):
+                self._require_fresh(("kitchen", "office", currency), problem)
+
+    def check_overtaking(self) -> None:
+        """Update a price before each of the commands of a miss, and of a hit."""
+        request = ("kitchen", "office", "USD")
+        changes = ((_KETTLE, "kitchen"), (_LAMP, "office"))
+        for change, is_cached in product(changes, (False, True)):
+            for step in count():
+                self._admin.flushall()
+                if is_cached:
+                    self._read(request)
+                old, steps = self._products(request), count()
+                hook = partial(self._change_at_step, change, step, steps)
+                with intercept_calls(self._cache, hook):
+                    page = self._read(request)
+                if next(steps) <= step:
+                    break
+                require(
+                    _products_on(page) in (old, self._products(request)),
+                    _explain(request, page, tr("A price changed between two of your commands.")),
+                )
+                problem = tr(
+                    "A price changed just after your query, and the old page was stored "
+                    "under the new version. Read both versions before any query."
+                )
+                self._require_fresh(request, problem)
+
+    def _change_at_step(
+        self,
+        change: tuple[int, str],
+        step: int,
+        steps: Iterator[int],
+        _: Call,
+        send: Callable[[], object],
+    ) -> object:
+        if next(steps) == step:
+            self._change(*change)
+        return send()
+
+    def _change(self, product_id: int, category: str) -> None:
+        with self._db:
+            sql = "UPDATE products SET price = ? WHERE id = ?"
+            self._db.execute(sql, (next(self._prices), product_id))
+        self._admin.delete(f"version:{category}")
+
+    def _read(self, request: _Comparison) -> str:
+        return repr(self._function(self._cache, self._db, *request))
+
+    def _products(self, request: _Comparison) -> list[str]:
+        *categories, currency = request
+        sql = "SELECT name, price FROM products WHERE category IN (?, ?)"
+        rows = self._db.execute(sql, categories)
+        return sorted(f"{name} {price * _RATES[currency]:.2f} {currency}" for name, price in rows)
+
+    def _require_fresh(self, request: _Comparison, problem: str) -> str:
+        page = self._read(request)
+        require(_products_on(page) == self._products(request), _explain(request, page, problem))
+        return page
+
+    def _require_page(self, request: _Comparison, expected: str, problem: str) -> None:
+        page = self._read(request)
+        require(page == expected, _explain(request, page, problem))
+
+
+def _products_on(page: str) -> list[str]:
+    """Return the products that a page lists, because its layout is the reader's choice."""
+    return sorted(_LISTED_PRODUCT.findall(page))
+
+
+def _explain(request: _Comparison, page: str, problem: str) -> str:
+    first, second, currency = request
+    result = tr(
+        "For {first} and {second} in {currency}, your function returned {page:.200}.",
+        first=first,
+        second=second,
+        currency=currency,
+        page=page,
+    )
+    return join_sentences([result, problem])
+
+
+class _SaleTrial:
+    """Calls a reader's `start_sale`, while customers cache the committed prices at every step."""
+
+    def __init__(self, lab: SingleLab, start_sale: Callable[..., Any]) -> None:
+        self._function, self._db, self._tokens = start_sale, open_shop(), count()
+        self._cache: Any = lab.client(decode_responses=True)
+        self._admin: Any = lab.client(decode_responses=True)
+        self._committed = self._prices()
+        self._pages: dict[tuple[str, str], list[int]] = {}  # by category and version
+
+    def run(self, minimum: int) -> None:
+        """Hold the same sale twice, because only a second one shows a version that is reused."""
+        self._admin.flushall()
+        for _ in range(2):
+            self._hold_sale(minimum)
+            with self._db:  # as `set_price` would
+                self._db.execute("UPDATE products SET price = price + 1")
+            self._admin.delete(*(f"version:{category}" for category in self._committed))
+
+    def _hold_sale(self, minimum: int) -> None:
+        before, versions = self._prices(), self._visit()
+        earlier = set(self._pages)
+        self._db.set_trace_callback(self._before_statement)
+        with intercept_calls(self._cache, self._before_command):
+            self._function(self._cache, self._db, minimum)
+        self._db.set_trace_callback(None)
+        require(not self._db.in_transaction, tr("The update was never committed."))
+        require(
+            self._prices()
+            == {
+                category: [each - 5 if each >= minimum else each for each in page]
+                for category, page in before.items()
+            },
             tr("Take $5 off each price of ${minimum} or more, and no other.", minimum=minimum),
         )
-        version = cache.get(f"version:{category}")
-        is_kept = version == versions[category]
-        if page == before[category]:
-            problem = tr_noop("Nothing in {category} changed, but its pages were invalidated.")
-            require(is_kept, tr(problem, category=category))
-        else:
-            problem = tr_noop("A price in {category} changed, and the page stayed stale.")
-            require(not is_kept, tr(problem, category=category))
-        require(
-            pages.get(version, page) == page,
-            tr("A reader cached the old prices between your DEL and the commit. Commit first."),
-        )
+        for category, version in self._visit().items():
+            page, is_kept = self._committed[category], version == versions[category]
+            if page == before[category]:
+                problem = tr_noop("Nothing in {category} changed, but its pages were invalidated.")
+                require(is_kept, tr(problem, category=category))
+                continue
+            if is_kept:
+                problem = tr_noop("A price in {category} changed, and the page stayed stale.")
+            elif (category, version) in earlier:
+                problem = tr_noop(
+                    "A second sale gave {category} a version that it had had before, so an old "
+                    "page came back. A version must never be used twice."
+                )
+            else:
+                problem = tr_noop(
+                    "A reader cached the old prices between your DEL and the commit. Commit first."
+                )
+            require(self._pages[category, version] == page, tr(problem, category=category))
+
+    def _before_statement(self, sql: str) -> None:
+        if sql.lstrip().upper().startswith(("BEGIN", "COMMIT", "END")):
+            self._visit()
+
+    def _before_command(self, _: Call, send: Callable[[], object]) -> object:
+        self._visit()
+        return send()
+
+    def _visit(self) -> dict[str, str]:
+        """Cache each category's page unless its version has one, and return the versions."""
+        if not self._db.in_transaction:
+            self._committed = self._prices()
+        versions = {}
+        for category, page in self._committed.items():
+            token = f"token{next(self._tokens)}"
+            version = self._admin.set(f"version:{category}", token, nx=True, get=True) or token
+            self._pages.setdefault((category, version), page)
+            versions[category] = version
+        return versions
+
+    def _prices(self) -> dict[str, list[int]]:
+        found: dict[str, list[int]] = {}
+        for category, price in self._db.execute("SELECT category, price FROM products ORDER BY id"):
+            found.setdefault(category, []).append(price)
+        return found

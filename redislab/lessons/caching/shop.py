@@ -1,6 +1,8 @@
 """The database of the small shop in the lessons on invalidating pages and on deploying."""
 
 import sqlite3
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 # Each row is (id, name, category, price in whole dollars).
 PRODUCTS = (
@@ -33,3 +35,14 @@ def open_shop() -> sqlite3.Connection:
     db.executemany("INSERT INTO products VALUES (?, ?, ?, ?)", PRODUCTS)
     db.commit()
     return db
+
+
+@contextmanager
+def record_queries(db: sqlite3.Connection) -> Iterator[list[str]]:
+    """Yield a list that collects the statements on `products` which a connection runs."""
+    queries: list[str] = []
+    db.set_trace_callback(lambda sql: queries.append(sql) if "products" in sql.lower() else None)
+    try:
+        yield queries
+    finally:
+        db.set_trace_callback(None)

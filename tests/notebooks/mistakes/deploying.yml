@@ -25,6 +25,35 @@
               return None
       check_decode(attempt)
     right: true
+  - code: |
+      def attempt(text):
+          try:
+              value = json.loads(text)
+          except ValueError:
+              return None
+          if isinstance(value, dict) and value.get("currency") == "USD":
+              return value["amount"]
+          return value if isinstance(value, int) else None
+      check_decode(attempt)
+    says: should be None, but it was KeyError
+  - code: |
+      def attempt(text):
+          try:
+              match json.loads(text):
+                  case int(price) | {"amount": price, "currency": "USD"}:
+                      return price
+          except ValueError:
+              return None
+      check_decode(attempt)
+    right: true
+  - code: |
+      def attempt(text):
+          if text.isdigit():
+              return float(text)
+          fields = json.loads(text) if text.startswith("{") else {}
+          return fields.get("amount") if fields.get("currency") == "USD" else None
+      check_decode(attempt)
+    right: true
 2:
   - code: |
       def attempt(cache, db, product):
@@ -93,6 +122,59 @@
               cache.unlink(f"{prefix}:price:{product}")
       check_job(attempt, read_v1, read_v2_warm)
     right: true
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.cursor().execute("UPDATE products SET price = price + 5 WHERE id = ?", [product])
+          old, new = f"v1:price:{product}", f"v2:price:{product}"
+          if cache.delete(old):
+              cache.delete(new)
+      check_job(attempt, read_v1, read_v2_warm)
+    says: Which keys are in use
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.cursor().execute("UPDATE products SET price = price + 5")
+          old, new = f"v1:price:{product}", f"v2:price:{product}"
+          cache.delete(old)
+          cache.delete(new)
+      check_job(attempt, read_v1, read_v2_warm)
+    says: should add $5
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.cursor().execute("UPDATE products SET price = price + 5 WHERE id = ?", [product])
+          old, new = f"v1:price:{product}", f"v2:price:{product}"
+          cache.pipeline().delete(old).delete(new).execute()
+      check_job(attempt, read_v1, read_v2_warm)
+    says: In a Cluster
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.cursor().execute("UPDATE products SET price = price + 5 WHERE id = ?", [product])
+          old, new = f"v1:price:{product}", f"v2:price:{product}"
+          cache.eval("redis.call('DEL', KEYS[1], KEYS[2])", 2, old, new)
+      check_job(attempt, read_v1, read_v2_warm)
+    says: In a Cluster
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.cursor().execute("UPDATE products SET price = price + 5 WHERE id = ?", [product])
+          old, new = f"v1:price:{product}", f"v2:price:{product}"
+          cache.getdel(old)
+          cache.execute_command("DEL", new)
+      check_job(attempt, read_v1, read_v2_warm)
+    right: true
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.cursor().execute("UPDATE products SET price = price + 5 WHERE id = ?", [product])
+          old, new = f"v1:price:{product}", f"v2:price:{product}"
+          for key in (old, new):
+              with cache.pipeline() as pipe:
+                  pipe.delete(key).execute()
+      check_job(attempt, read_v1, read_v2_warm)
+    right: true
 3:
   - code: |
       def attempt(cache, db, product):
@@ -146,5 +228,137 @@
               price = read_v2(cache, db, product)
               return json.dumps({"cents": price * 100})
           return json.loads(cached(cache, f"v3:price:{product}", load))["cents"] // 100
+      check_reader(attempt, read_v2, update)
+    says: would expire together
+  - code: |
+      def attempt(cache, db, product):
+          def load():
+              return json.dumps({"cents": read_v2(cache, db, product) * 100})
+          text = cached(cache, f"v3:price:{product}", load, expires_with=f"v2:price:{product}")
+          return json.loads(text)["cents"] // 100
+      check_reader(attempt, read_v2, update)
+    right: true
+  - code: |
+      def attempt(cache, db, product):
+          old, new = f"v2:price:{product}", f"v3:price:{product}"
+          lease = f"lease:{uuid.uuid4()}"
+          cache.set(new, lease, nx=True, ex=10)
+          text, ttl = cache.pipeline().get(old).ttl(old).execute()
+          if is_value(text):
+              price = json.loads(text)["amount"]
+          else:
+              with db:
+                  price, ttl = query(db.cursor(), product), 3600
+          fill = cache.register_script("""
+              if redis.call('GET', KEYS[1]) == ARGV[1] then
+                  redis.call('SET', KEYS[1], ARGV[2], 'EX', ARGV[3])
+              end""")
+          fill([new], [lease, json.dumps({"cents": price * 100}), ttl])
+          return price
+      check_reader(attempt, read_v2, update)
+    says: although the new key
+  - code: |
+      def attempt(cache, db, product):
+          old, new = f"v2:price:{product}", f"v3:price:{product}"
+          if is_value(cache.get(new)):
+              return query(db, product)
+          lease = f"lease:{uuid.uuid4()}"
+          cache.set(new, lease, nx=True, ex=10)
+          text, ttl = cache.pipeline().get(old).ttl(old).execute()
+          if is_value(text):
+              price = json.loads(text)["amount"]
+          else:
+              with db:
+                  price, ttl = query(db.cursor(), product), 3600
+          fill = cache.register_script("""
+              if redis.call('GET', KEYS[1]) == ARGV[1] then
+                  redis.call('SET', KEYS[1], ARGV[2], 'EX', ARGV[3])
+              end""")
+          fill([new], [lease, json.dumps({"cents": price * 100}), ttl])
+          return price
+      check_reader(attempt, read_v2, update)
+    says: although the new key
+  - code: |
+      def attempt(cache, db, product):
+          old, new = f"v2:price:{product}", f"v3:price:{product}"
+          if text := cache.get(new):
+              return json.loads(text)["cents"] / 100
+          lease = f"lease:{uuid.uuid4()}"
+          cache.set(new, lease, nx=True, ex=10)
+          text, ttl = cache.pipeline().get(old).ttl(old).execute()
+          if is_value(text):
+              price = json.loads(text)["amount"]
+          else:
+              with db:
+                  price, ttl = query(db.cursor(), product), 3600
+          fill = cache.register_script("""
+              if redis.call('GET', KEYS[1]) == ARGV[1] then
+                  redis.call('SET', KEYS[1], ARGV[2], 'EX', ARGV[3])
+              end""")
+          fill([new], [lease, json.dumps({"cents": price * 100}), ttl])
+          return price
+      check_reader(attempt, read_v2, update)
+    says: JSONDecodeError
+  - code: |
+      def attempt(cache, db, product):
+          old, new = f"v2:price:{product}", f"v3:price:{product}"
+          if text := cache.get(new):
+              return json.loads(text)["cents"] / 100 if is_value(text) else None
+          lease = f"lease:{uuid.uuid4()}"
+          cache.set(new, lease, nx=True, ex=10)
+          text, ttl = cache.pipeline().get(old).ttl(old).execute()
+          if is_value(text):
+              price = json.loads(text)["amount"]
+          else:
+              with db:
+                  price, ttl = query(db.cursor(), product), 3600
+          fill = cache.register_script("""
+              if redis.call('GET', KEYS[1]) == ARGV[1] then
+                  redis.call('SET', KEYS[1], ARGV[2], 'EX', ARGV[3])
+              end""")
+          fill([new], [lease, json.dumps({"cents": price * 100}), ttl])
+          return price
+      check_reader(attempt, read_v2, update)
+    says: Another reader had the lease
+  - code: |
+      def attempt(cache, db, product):
+          old, new = f"v2:price:{product}", f"v3:price:{product}"
+          if is_value(text := cache.get(new)):
+              return json.loads(text)["cents"] / 100
+          lease = f"lease:{uuid.uuid4()}"
+          cache.set(new, lease, nx=True, ex=10)
+          text, ttl = cache.pipeline().get(old).ttl(old).execute()
+          if is_value(text):
+              price = json.loads(text)["amount"]
+          else:
+              with db:
+                  price, ttl = query(db.cursor(), product), 3600
+          fill = cache.register_script("""
+              if redis.call('GET', KEYS[1]) == ARGV[1] then
+                  redis.call('SET', KEYS[1], ARGV[2], 'EX', ARGV[3])
+              end""")
+          fill([new], [lease, json.dumps({"cents": price * 100}), ttl])
+          return price
+      check_reader(attempt, read_v2, update)
+    right: true
+  - code: |
+      def attempt(cache, db, product):
+          old, new = f"v2:price:{product}", f"v3:price:{product}"
+          if is_value(text := cache.get(new)):
+              return json.loads(text)["cents"] / 100
+          lease = f"lease:{uuid.uuid4()}"
+          cache.set(new, lease, nx=True, ex=10)
+          text, ttl = cache.pipeline().get(old).ttl(old).execute()
+          if is_value(text):
+              price = json.loads(text)["amount"]
+          else:
+              with db:
+                  price, ttl = query(db.cursor(), product), 3600
+          def fill(pipe):
+              if pipe.get(new) == lease:
+                  pipe.multi()
+                  pipe.set(new, json.dumps({"cents": price * 100}), ex=ttl)
+          cache.transaction(fill, new)
+          return price
       check_reader(attempt, read_v2, update)
     right: true

@@ -24,6 +24,36 @@
           return "{currency}/{category}?p={page}&n={per_page}".format(**request)
       check_key(page_key)
     right: true
+  - code: |
+      def page_key(request):
+          return "{category[0]}:{currency}:{page}:{per_page}".format(**request)
+      check_key(page_key)
+    says: differ in category
+  - code: |
+      def page_key(request):
+          return "{category}:{currency[0]}:{page}:{per_page}".format(**request)
+      check_key(page_key)
+    says: differ in currency
+  - code: |
+      def page_key(request):
+          fields = [request[name] for name in ("category", "currency", "page", "per_page")]
+          return f"page:{hash(tuple(fields))}"
+      check_key(page_key)
+    says: from process to process
+  - code: |
+      import hashlib, json
+      def page_key(request):
+          fields = [request[name] for name in ("category", "currency", "page", "per_page")]
+          return hashlib.sha256(json.dumps(fields).encode()).hexdigest()
+      check_key(page_key)
+    right: true
+  - code: |
+      from urllib.parse import urlencode
+      def page_key(request):
+          del request["session"], request["utm_source"]
+          return urlencode(sorted(request.items()))
+      check_key(page_key)
+    right: true
 2:
   - code: |
       def comparison_page(cache, db, first, second, currency):
@@ -50,7 +80,7 @@
               cache.set(key, page, ex=300)
           return page
       check_comparison(comparison_page)
-    says: got dollars
+    says: name every argument
   - code: |
       def comparison_page(cache, db, first, second, currency):
           def make_key():
@@ -85,6 +115,98 @@
   - code: |
       def comparison_page(cache, db, first, second, currency):
           return " / ".join(category_page(cache, db, each, currency) for each in (first, second))
+      check_comparison(comparison_page)
+    right: true
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}"
+          page = cache.get(key)
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, currency)
+              cache.set(key, page, ex=300)
+              return page
+      check_comparison(comparison_page)
+    says: returned None. A hit differs
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}"
+          page = cache.get(key)
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, currency)
+              cache.set(key, page, ex=300)
+              return page
+          return key
+      check_comparison(comparison_page)
+    says: A hit differs
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}"
+          page = cache.get(key)
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, currency)
+              cache.set(key, page.split(" | ")[0], ex=300)
+          return page
+      check_comparison(comparison_page)
+    says: A hit differs
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}"
+          page = cache.get(key)
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, "USD")
+              cache.set(key, page, ex=300)
+          return page
+      check_comparison(comparison_page)
+    says: in EUR, your function returned
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}"
+          key = f"compare:{sorted([a, b])}:{currency}"
+          page = cache.get(key)
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, currency)
+              cache.set(key, page, ex=300)
+          return page
+      check_comparison(comparison_page)
+    says: name every argument
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}"
+          if cache.exists(key):
+              return cache.get(f"compare:{current_version(cache, first)}:{b}:{currency}")
+          page = cache.get(key)
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, currency)
+              cache.set(key, page, ex=300)
+          return page
+      check_comparison(comparison_page)
+    says: between two of your commands
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}"
+          if page := cache.get(key):
+              return page
+          with db:
+              page = "\n".join(render(db.cursor(), each, currency) for each in (first, second))
+          cache.pipeline().set(key, page).expire(key, 60).execute()
+          return page
+      check_comparison(comparison_page)
+    right: true
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}"
+          if not (halves := cache.hgetall(key)):
+              halves = {each: render(db, each, currency) for each in (first, second)}
+              cache.pipeline().hset(key, mapping=halves).expire(key, 60).execute()
+          return halves[first], halves[second]
       check_comparison(comparison_page)
     right: true
 3:
@@ -139,5 +261,44 @@
           db.commit()
           for (category,) in rows:
               cache.delete(f"version:{category}")
+      check_sale(start_sale)
+    right: true
+  - code: |
+      def start_sale(cache, db, minimum):
+          with db:
+              sql = "UPDATE products SET price = price - 5 WHERE price >= ? RETURNING category"
+              rows = set(db.cursor().execute(sql, [minimum]))
+          for (category,) in rows:
+              cache.set(f"version:{category}", "sale", ex=86400)
+      check_sale(start_sale)
+    says: never be used twice
+  - code: |
+      def start_sale(cache, db, minimum):
+          with db:
+              sql = "UPDATE products SET price = price - 5 WHERE price >= ? RETURNING category"
+              rows = set(db.cursor().execute(sql, [minimum]))
+          for (category,) in rows:
+              cache.set(f"version:{category}", f"sale-{minimum}", ex=86400)
+      check_sale(start_sale)
+    says: never be used twice
+  - code: |
+      import uuid
+      def start_sale(cache, db, minimum):
+          with db:
+              sql = "UPDATE products SET price = price - 5 WHERE price >= ? RETURNING category"
+              rows = set(db.cursor().execute(sql, [minimum]))
+          for (category,) in rows:
+              cache.set(f"version:{category}", uuid.uuid4().hex, ex=86400)
+      check_sale(start_sale)
+    right: true
+  - code: |
+      def start_sale(cache, db, minimum):
+          with db:
+              sql = "UPDATE products SET price = price - 5 WHERE price >= ? RETURNING category"
+              rows = set(db.cursor().execute(sql, [minimum]))
+          with cache.pipeline(transaction=False) as pipe:
+              for (category,) in rows:
+                  pipe.unlink(f"version:{category}")
+              pipe.execute()
       check_sale(start_sale)
     right: true
