@@ -8,8 +8,9 @@
    * @property {"lesson" | "solution" | "answer"} role
    * @property {string} code
    * @property {string} original The code as the book has it.
-   * @property {{ranWith?: PageCode, failedWith?: PageCode}} [output] What produced its output, and its error.
-   *   The book's own output has no `ranWith`.
+   * @property {boolean} isStandalone Whether it is hidden code that no edit can reach (standalone.py).
+   * @property {{ranWith?: PageCode, failedWith?: PageCode, isTakenOver?: boolean}} [output] What produced its output,
+   *   and its error. The book's own output has no `ranWith`.
    */
 
   /** @typedef {Map<LessonCell, string>} PageCode The code of every cell at the start of a run. */
@@ -33,11 +34,26 @@
   }
 
   /**
+   * Returns the cells that show the result of an edit that is gone, so that the book's own output is right again.
+   * A checked answer and a lab that the reader has taken over are their work, and are left out.
+   * @param {LessonCell[]} cells
+   */
+  function restorable(cells) {
+    return cells.filter((cell) => {
+      const { ranWith, failedWith, isTakenOver } = cell.output ?? {};
+      const inputs = [...inputsOf(cell, cells), cell];
+      if (cell.role === "answer" || isTakenOver || hasChanged(inputs, undefined)) return false;
+      return hasChanged(inputs, ranWith) || hasChanged(inputs, failedWith);
+    });
+  }
+
+  /**
    * The cells that a cell may depend on. None sees an answer, and an answer sees no solution (plan.mjs).
    * @param {LessonCell} cell
    * @param {LessonCell[]} cells
    */
   function inputsOf(cell, cells) {
+    if (cell.isStandalone) return [];
     const roles = cell.role === "answer" ? ["lesson"] : ["lesson", "solution"];
     return cells.filter(({ number, role }) => number < cell.number && roles.includes(role));
   }
@@ -50,5 +66,5 @@
     return cells.some((cell) => cell.code !== (since?.get(cell) ?? cell.original));
   }
 
-  Object.assign(window, { redislabStaleness: staleness });
+  Object.assign(window, { redislabStaleness: { staleness, restorable } });
 }

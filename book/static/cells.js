@@ -51,6 +51,7 @@
         element, input, original, place, role, isHidden, number: at + 1,
         code: isHidden ? original : kept()[place] ?? original,
         parameters: element.matches(".tag_parameters, .tag_injected-parameters"),
+        isStandalone: element.classList.contains("tag_standalone"),
         needsMachine: element.classList.contains("tag_needs-machine"),
         say() {},
         refresh() {},
@@ -158,7 +159,7 @@
     const note = make("p", { className: "lab-note lab-stale", hidden: true });
     element.querySelector(".cell_input, .lab-source").after(errorNote, note);
     function mark() {
-      const { reason, isErrorStale } = window.redislabStaleness(cell, cells);
+      const { reason, isErrorStale } = window.redislabStaleness.staleness(cell, cells);
       // An answer's output from the book only says "Your turn", and an error takes the place of its result (cells.css).
       const isUnchecked = cell.role === "answer" && (!cell.output?.ranWith || cell.output.failedWith);
       const hasResult = Boolean(element.querySelector(".cell_output > :not(.lab-cover)")) && !isUnchecked;
@@ -249,6 +250,8 @@
       for (const one of [cell, ...cell.followers, ...failedSteps]) one.output?.reset();
       if (isAnswer) storeSolution(cell.place, null);
       changed(original);
+      for (const one of window.redislabStaleness.restorable(cells)) one.output.reset();
+      refreshAll(cells);
       display(null);
       say("");
       edit.focus({ preventScroll: true });

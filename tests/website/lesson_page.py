@@ -21,6 +21,7 @@ return cells.map((cell) => {
     code: cell.querySelector('.lab-source')?.dataset.code
       ?? code.map((one) => one.textContent).join('\\n').replace(/\\n$/, ''),
     hidden: cell.matches('.lab-hidden-code'),
+    standalone: cell.matches('.tag_standalone'),
     outcome: cell.querySelector('.lab-feedback')?.dataset.outcome ?? '',
     answer: cell.matches('.lab-answer'),
     solution: cell.matches('.tag_hide-cell'),

@@ -167,7 +167,12 @@ def check_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page):
     page.press(cell, "Reset")
     assert (page.cells()[cell + 1]["error"], page.cells()[cell + 1]["stale"]) == ("", "")
 
+    says_stale = "return cells[arguments[0]].querySelector('.lab-stale').checkVisibility()"
+    page.edit(cell, f"{published[cell]['code']}\n# edited")
+    assert not page.run(says_stale, cell + 1)  # its question is unanswered
     page.run("cells[arguments[0]].querySelector('.rl-verdict button').click()", cell + 1)  # give up
+    assert page.run(says_stale, cell + 1)
+    page.press(cell, "Reset")
     has_tick = "return cells[arguments[0]].innerText.includes('✓')"
     assert page.run(has_tick, cell + 1)
     page.edit(cell, published[cell]["code"].replace("{user7}:name", "{user8}:name", 1))

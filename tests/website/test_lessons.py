@@ -230,7 +230,8 @@ def check_added_comments_change_no_output(page, last):
     for index in (first, last):
         page.add_comment(index)
     expected = [
-        at >= first and bool(cell["html"]) and not cell["answer"] for at, cell in enumerate(cells)
+        at >= first and bool(cell["html"]) and not (cell["answer"] or cell["standalone"])
+        for at, cell in enumerate(cells)
     ]
     assert [bool(cell["stale"]) for cell in page.cells()] == expected
 

@@ -17,6 +17,7 @@ from typing import Any
 from urllib.parse import quote
 
 from book.tools.notebooks.notices import add_failure_notice
+from book.tools.notebooks.standalone import standalone_cells
 from redislab.views.core.static_html import WIDGET_MIME_TYPE, for_site
 
 PLOTLY_MIME_TYPE = "application/vnd.plotly.v1+json"
@@ -97,7 +98,10 @@ def make_static(notebook: Any, name: str) -> None:
                 output.metadata = {}
             outputs.append(output)
         cell.outputs = outputs
-    tag_predictions([cell for cell in notebook.cells if cell.cell_type == "code"])
+    code_cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
+    tag_predictions(code_cells)
+    for cell in standalone_cells(code_cells):
+        _add_tag(cell, "standalone")
 
 
 def embed_attachments(notebook: Any) -> None:

@@ -1,7 +1,7 @@
 """A notebook's outputs become static HTML that needs no kernel and no network."""
 
 import pytest
-from nbformat.v4 import new_output
+from nbformat.v4 import new_code_cell, new_notebook, new_output
 
 from book.tools.notebooks.outputs import (
     PLOTLY_MIME_TYPE,
@@ -111,3 +111,32 @@ def test_html_that_loads_external_resources_is_rejected():
     linked = notebook_with_outputs({"text/html": '<a href="https://redis.io/">Redis</a>'})
     make_static(linked, "lesson")
     assert "redis.io" in linked.cells[-1].outputs[0].data["text/html"]
+
+
+@pytest.mark.parametrize(
+    ("visible", "hidden", "is_standalone"),
+    [
+        ("", "other = predict('Why?')\nother", True),
+        ("", "from lesson import figure\nsize = 3\nfigure(len([size]))", True),
+        ("from lesson import figure", "figure()", True),
+        ("", "check(guess, 1)", True),
+        ("count = 1", "check(guess, 1, seen=count)", False),
+        ("count = 1", "predict(f'Why {count}?')", False),
+        ("guess = predict('Why?')", "check(guess, 1)", False),
+        ("def predict(): ...", "predict()", False),
+        ("import size\nsize = 2", "print(size)", False),
+        ("", "print(seed)", False),
+        ("", "%redis PING", False),
+        ("", "%%redis\nPING", False),
+    ],
+)
+def test_a_hidden_cell_is_standalone_if_no_edit_can_reach_it(visible, hidden, is_standalone):
+    first = "from redislab.views import check, predict\nseed = 1\nguess = predict('How many?')"
+    cells = [
+        new_code_cell(source, metadata={"tags": tags})
+        for source, tags in [(first, ["hide-input"]), (visible, []), (hidden, ["hide-input"])]
+    ]
+    book = new_notebook(cells=cells)
+    make_static(book, "lesson")
+    tagged = ["standalone" in cell.metadata.tags for cell in book.cells]
+    assert tagged == [True, False, is_standalone]

@@ -180,7 +180,38 @@ test("an output is stale whenever the code above differs from what it ran with",
   await press("Run", one("#b"));
   await python.finish();
   await press("Reset");
-  assert.deepEqual([stale(), texts("#b .lab-stale")], ["bx", ["Stale: the code above has changed since this output."]]);
+  assert.deepEqual([stale(), texts("#x .lab-stale")], ["x", ["Stale: the code above has changed since this output."]]);
+});
+
+test("neither an edit nor a failure makes a standalone cell stale", async () => {
+  const python = await open(cell("a", "a = 1") + hidden("q", OUTPUT, "tag_standalone") + hidden("h", OUTPUT), { code: { "a = 1": "a = 2" } });
+  assert.equal(stale(), "ah");
+  await press("Run");
+  await python.finish(python.cells[0]);
+  assert.equal(stale(), "ah");
+});
+
+cases("Reset brings back the book's outputs further down", {
+  "that ran with the edit": [{}, {}, "", false],
+  "but not below another edit": [{ "b = 2": "b = 3" }, {}, "bisz", true],
+  "but not in place of a lab that the reader has taken over": [{}, { isTakenOver: true }, "z", true],
+}, async (code, output, expected, isKept) => {
+  const python = await open(CHAIN, { code: { "a = 1": "a = 2", ...code } });
+  for (const [label, id] of [["Run", "b"], ["Update", "i"], ["Run", "z"]]) {
+    await press(label, one(`#${id}`));
+    await python.finish();
+  }
+  Object.assign(python.cells.at(-1).output, output);
+  await press("Reset");
+  assert.deepEqual([stale(), Boolean(python.cells.at(-1).output)], [expected, isKept]);
+});
+
+test("Reset removes an error that the edit has caused further down", async () => {
+  const python = await open(CHAIN, { code: { "a = 1": "a = 2" } });
+  await press("Run", one("#b"));
+  await python.finish(python.cells[2]);
+  await press("Reset");
+  assert.deepEqual([stale(), texts(".lab-stale-error")], ["", []]);
 });
 
 test("a failure makes later outputs stale, and an edit makes its error stale", async () => {
