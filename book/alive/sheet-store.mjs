@@ -18,6 +18,12 @@ const OPEN = `redislab-open-sheet:${root.pathname}`;
 /** @param {Work} work */
 export const keyOf = (work) => PREFIX + JSON.stringify(Object.values(identityOf(work.notebook)));
 
+/**
+ * Return whether an entry was added beside another of the same sheet (progress-file.js).
+ * @param {string} key @param {Work} work
+ */
+export const isSecondVersion = (key, work) => key.startsWith(`${keyOf(work)} `);
+
 /** @param {string} key @returns {Work | null} */
 export function load(key) {
   try {

@@ -4,7 +4,7 @@
 import { button, make, setText } from "./sheet-dom.mjs";
 import { asSheet, download, FileError, readSheet, textOf } from "./sheet-file.mjs";
 import { Runner } from "./sheet-runner.mjs";
-import { entryOf, keyOf, list, load, openKey, remove, save, setOpenKey } from "./sheet-store.mjs";
+import { entryOf, isSecondVersion, keyOf, list, load, openKey, remove, save, setOpenKey } from "./sheet-store.mjs";
 import { SheetView } from "./sheet-view.mjs";
 
 /** @typedef {import("./sheet-store.mjs").Work} Work */
@@ -215,7 +215,8 @@ class SheetPage {
 
   #listSaved() {
     const rows = list().map(({ key, work }) => make("li", {},
-      make("span", {}, make("strong", {}, work.name), ` ${dateOf(work.savedAt)}`),
+      make("span", {}, make("strong", {}, work.name), ` ${dateOf(work.savedAt)}`,
+        isSecondVersion(key, work) ? ` ${tr("(another version, from “Load progress”)")}` : ""),
       make("span", { className: "sheet-actions" },
         button(trc("sheet", "Continue"), () => this.open(load(key) ?? work, key)),
         button(trc("sheet", "Remove"), () => {

@@ -30,6 +30,13 @@
    * @property {Record<string, Sheet>} sheets
    */
 
+  /**
+   * @typedef {object} Conflicts
+   * @property {string[]} lessons The pages on which a version of some code has gone to the end.
+   * @property {string[]} sheets The names that one more saved sheet has now.
+   * @property {boolean} hasOtherPredictions Whether any of the file's predictions gave way to this browser's.
+   */
+
   /** @typedef {{pages: string, sheets: string}} Prefixes How this site's storage keys begin. */
   /** @typedef {(value: any) => boolean} Check */
 
@@ -218,6 +225,36 @@
     sheets: mergeSheets(ours.sheets, theirs.sheets),
   });
 
+  /**
+   * Return where the two sides of a merge differed, which the reader has to be told.
+   * @param {Progress} ours
+   * @param {Progress} theirs
+   * @param {Progress} merged
+   * @returns {Conflicts}
+   */
+  function conflictsOf(ours, theirs, merged) {
+    const shared = Object.keys(theirs.pages).filter((name) => Object.hasOwn(ours.pages, name));
+    const hasMovedCode = (/** @type {string} */ name) =>
+      Object.entries(merged.pages[name].code).some(([place, text]) =>
+        Object.hasOwn(ours.pages[name].code, place)
+          ? ours.pages[name].code[place] !== text
+          : theirs.pages[name].code[place] !== text,
+      );
+    const hasOtherAnswer = (/** @type {string} */ name) =>
+      Object.entries(theirs.pages[name].answers).some(
+        ([question, answer]) => merged.pages[name].answers[question] !== answer,
+      );
+    const added = Object.entries(merged.sheets)
+      .filter(([key]) => !Object.hasOwn(ours.sheets, key))
+      .map(([, { name }]) => name);
+    const known = new Set(Object.values(ours.sheets).map(({ name }) => name));
+    return {
+      lessons: shared.filter(hasMovedCode),
+      sheets: [...new Set(added)].filter((name) => known.has(name)),
+      hasOtherPredictions: shared.some(hasOtherAnswer),
+    };
+  }
+
   // ---- storage ---------------------------------------------------------------------------------
 
   /**
@@ -258,9 +295,10 @@
   }
 
   /**
-   * Merge work into this browser's, wholly or not at all. Returns the keys that changed, or throws a LoadError.
+   * Merge work into this browser's, wholly or not at all. Throws a LoadError.
    * @param {Progress} progress
    * @param {Prefixes} prefixes
+   * @returns {{changed: string[], conflicts: Conflicts}} `changed` has storage keys.
    */
   function mergeIntoStorage(progress, prefixes) {
     /** @type {[string, string | null][]} */
@@ -268,12 +306,14 @@
     try {
       const ours = fromStorage({ ...localStorage }, prefixes);
       const before = toStorage(ours, prefixes);
-      for (const [key, text] of toStorage(merge(ours, progress), prefixes)) {
+      const merged = merge(ours, progress);
+      for (const [key, text] of toStorage(merged, prefixes)) {
         if (text === before.get(key)) continue;
         const old = localStorage.getItem(key);
         localStorage.setItem(key, text);
         undo.unshift([key, old]);
       }
+      return { changed: undo.map(([key]) => key), conflicts: conflictsOf(ours, progress, merged) };
     } catch (failure) {
       // In reverse order, each step returns to a state that has fitted before.
       for (const [key, old] of undo) {
@@ -284,7 +324,6 @@
         cause: failure,
       });
     }
-    return undo.map(([key]) => key);
   }
 
   Object.assign(window, {

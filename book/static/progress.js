@@ -258,16 +258,27 @@
     setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
   }
 
+  /** @param {{lessons: string[], sheets: string[], hasOtherPredictions: boolean}} conflicts */
+  function describeConflicts({ lessons, sheets, hasOtherPredictions }) {
+    const titleOf = (/** @type {string} */ name) => lessonLinks().find((one) => one.name === name)?.link.firstChild.textContent.trim() ?? name;
+    return [
+      ...lessons.map((name) => tr("“{lesson}” had two versions of your code. One is in its cell, and the other is at the end of the lesson, under “Other versions of your code”.", { lesson: titleOf(name) })),
+      ...sheets.map((sheet) => tr("You already had a sheet named {sheet}, so both are now among your saved sheets.", { sheet })),
+      ...(hasOtherPredictions ? [tr("Where the file has a different prediction, the one in this browser stays.")] : []),
+    ];
+  }
+
   async function loadFile(file) {
     const { LoadError, readFile, mergeIntoStorage } = window.redislabProgressFile;
     outcome.textContent = "";
     try {
-      const changed = mergeIntoStorage(await readFile(file), PREFIXES);
+      const { changed, conflicts } = mergeIntoStorage(await readFile(file), PREFIXES);
       moveWork();
       // A browser sends this event only to the other tabs.
       for (const key of changed) window.dispatchEvent(new StorageEvent("storage", { key, newValue: localStorage.getItem(key) }));
-      outcome.textContent = changed.length ? tr("The work in {file} was added to yours.", { file: file.name })
+      const result = changed.length ? tr("The work in {file} was added to yours.", { file: file.name })
         : tr("{file} has nothing to add.", { file: file.name });
+      outcome.textContent = joinSentences([result, ...describeConflicts(conflicts)]);
     } catch (failure) {
       if (!(failure instanceof LoadError)) throw failure;
       outcome.textContent = joinSentences([failure.message, tr("Nothing was changed.")]);

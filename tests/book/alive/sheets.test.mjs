@@ -415,6 +415,14 @@ test("saved sheets are listed newest first, and removed only after a question", 
   assert.deepEqual(texts(".sheet-saved h2"), []);
 });
 
+test("the list tells a version from a progress file apart from this browser's", async () => {
+  await open();
+  const [{ key, work }] = store.list();
+  store.save(`${key} 2`, work);
+  await press("Close");
+  assert.deepEqual(texts(".sheet-saved li").map((row) => row.includes("another version")).sort(), [false, true]);
+});
+
 test("a sheet follows another tab's code, cells and removal", async () => {
   await open();
   const [{ key }] = store.list();

@@ -13,6 +13,7 @@ import {
   load,
   one,
   press,
+  SITE,
   until,
   visit,
   window,
@@ -52,7 +53,8 @@ const storage = () =>
 
 /** @param {Record<string, unknown>} stored */
 async function open(stored = {}, path = "/redis/") {
-  visit('<nav class="bd-links"></nav>', { site: `https://book.test${path}`, stored });
+  const link = `<a class="internal" href="${SITE}${LESSON}.html">1.1 &lt;b&gt;</a>`;
+  visit(`<nav class="bd-links">${link}</nav>`, { site: `https://book.test${path}`, stored });
   await load("moves.js", "progress.js", "progress-file.js");
 }
 
@@ -214,6 +216,49 @@ test("a file changes nothing if storage fills up at any of its entries", async (
     assert.deepEqual(storage(), stored);
   }
 });
+
+const MOVED =
+  "“1.1 <b>” had two versions of your code. One is in its cell, and the other is at the end of the lesson, under “Other versions of your code”.";
+/** @type {(fields: object) => object} */
+const lesson = (fields) => ({ pages: { [LESSON]: page(fields) } });
+cases(
+  "loading says what it did with two versions",
+  {
+    "of code, if the file's is newer": [lesson({ code: { x: "b" }, at: 3 }), [ADDED, MOVED]],
+    "of code, if the file's is older": [lesson({ code: { x: "b" } }), [ADDED, MOVED]],
+    "of code, if the file has both": [
+      lesson({ code: { x: "b", "1 x": "a" }, at: 3 }),
+      [ADDED, MOVED],
+    ],
+    "of a sheet": [
+      { sheets: { s: sheet("2") } },
+      [ADDED, "You already had a sheet named a.ipynb, so both are now among your saved sheets."],
+    ],
+    "of a prediction": [
+      lesson({ answers: { q: 1 } }),
+      [
+        "my.json has nothing to add.",
+        "Where the file has a different prediction, the one in this browser stays.",
+      ],
+    ],
+    "and nothing if there are none": [
+      {
+        ...lesson({ code: { x: "a", y: "b" }, answers: { q: 0, r: 1 } }),
+        sheets: { s: sheet("1"), t: { ...sheet("2"), name: "b.ipynb" } },
+      },
+      [ADDED],
+    ],
+  },
+  async (theirs, sentences) => {
+    await open({
+      [`redislab:/redis/:${LESSON}`]: page({ code: { x: "a" }, answers: { q: 0 }, at: 2 }),
+      "redislab-sheet:/redis/:s": sheet("1"),
+    });
+    const file = window.redislabProgressFile.fileText(progress(theirs));
+    assert.equal(await loadFile(file), sentences.join(" "));
+    assert.doesNotMatch(await loadFile(file), /two versions|already had/);
+  },
+);
 
 test("work that storage has refused can still be saved", async () => {
   await open();
