@@ -17,7 +17,7 @@ difference. A reader can edit the run, so `seen` says what makes each choice tru
           seen={"as many": 0.8 < ratio < 1.2, "twice as many": 1.6 < ratio < 2.4})
 
 All texts are plain text. Commands, settings and other names in them are recognized (`split_code`)
-and shown as code.
+and shown as code. Put backticks around a name that is also an ordinary word, such as `always`.
 """
 
 import html
@@ -59,7 +59,7 @@ _ASCII_FORMS = {0xFEE0 + code: code for code in range(0x21, 0x7F)} | {0x3002: or
 _OTHER_NAMES = """
     OK ASK MOVED CLUSTERDOWN CROSSSLOT TRYAGAIN LOADING MISCONF NOAUTH NOPERM NOREPLICAS OOM
     WRONGTYPE EX PX NX auth-pass sentinel-pass down-after down-after-milliseconds failover-timeout
-    parallel-syncs max-lag everysec
+    parallel-syncs max-lag everysec noeviction listpack hashtable ketama modula
 """
 _ORDINARY_WORDS = {
     "TTL",
@@ -76,7 +76,7 @@ _CODE_SHAPES = (
     # SET city Paris, but not "the SET takes 2 ms"
     r"SET [a-z][\w:]* (?:[A-Z][a-z]+|\d+(?![.,]\d| (?:m?s|\w*seconds?|bytes|times)\b))(?: EX \d+)?",
     r"appendfsync (?:always|everysec|no)|distribution: (?:ketama|modula|random)|for: \d+[smh]",
-    r"kill -9",
+    r"kill -9|COUNT \d+|(?:allkeys|volatile)-(?:lru|lfu|random|ttl)",
     r"\*\d+\\r\\n[\w$\\]*",  # a request in RESP
     r"\+[a-z][\w|-]+",  # an event, or a permission
     # A name with an underscore or a dot, with its arguments or its value
@@ -332,7 +332,10 @@ def _first_that_holds(question: Question, results: Mapping[Any, object]) -> Answ
 
 def split_code(text: str) -> list[str]:
     """Split a text into prose and code, which alternate. The first and last parts are prose."""
-    return _code_pattern().split(text)
+    parts: list[str] = []
+    for at, part in enumerate(re.split(r"`([^`]+)`", text)):
+        parts += [part] if at % 2 else _code_pattern().split(part)
+    return parts
 
 
 @cache

@@ -24,12 +24,22 @@ def test_unanswered_check_shows_the_answer():
         "`repl-backlog-size`, `appendfsync everysec` and `down-after`, but no timeout on a port.",
         "`socket_timeout=None`, `auto_eject_hosts: true`, `redis.conf`, `+sdown` and `kill -9`.",
         '`client.mget("city", "user:1")` and `{user7}:name`, e.g. at 10:30 on some node(s).',
+        "`noeviction` or `allkeys-lru`, a `listpack`, `ketama` and `COUNT 100`, but no count.",
         r"`*1\r\n$4\r\nPING\r\n`",
         "客户端发送`SET city Paris`后，`GET`返回什么？",
     ],
 )
 def test_commands_and_settings_are_recognized_as_code(marked):
     assert split_code(marked.replace("`", "")) == marked.split("`")
+
+
+def test_backticks_mark_an_ordinary_word_as_code():
+    why = "With `no`, no SET is <safe>, unlike with `<always>`. One ` stays."
+    verdict = check(predict("How many?"), 1, why=why)
+    assert verdict.recording.meta["code"] == [
+        ["With ", "no", ", no ", "SET", " is <safe>, unlike with ", "<always>", ". One ` stays."]
+    ]
+    assert "with <code>&lt;always&gt;</code>." in recording_html(verdict.recording)
 
 
 def test_question_choices_and_explanation_show_code_but_never_html():

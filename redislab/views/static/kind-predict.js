@@ -10,8 +10,11 @@ import { tr } from "./translate.js";
 useStyle("prediction.css");
 
 // `meta.code` has the texts that contain code, as split by `split_code` in predictions.py. Old recordings lack it.
-export const withCode = (meta, text) => (meta.code?.find((parts) => parts.join("") === text) ?? [text])
-  .map((part, at) => (at % 2 ? html("code", {}, part) : part));
+export function withCode(meta, text) {
+  const unmarked = text.replace(/`([^`]+)`/g, "$1");
+  return (meta.code?.find((parts) => parts.join("") === unmarked) ?? [text])
+    .map((part, at) => (at % 2 ? html("code", {}, part) : part));
+}
 
 // The number that a reader has typed, or NaN. An input method may type it in full width, which a browser's own number
 // field doesn't accept everywhere. A comma separates thousands if it can, and otherwise is a decimal point.

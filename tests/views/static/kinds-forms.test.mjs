@@ -89,6 +89,7 @@ test("a check repeats the guess, and says whether this run agrees", () => each([
   [{ guess: 3, unit: "%", run: "Ran.", agrees: true }, "You said 3 %: right.|The answer: 4 keys ✓", "rl-right"],
   [{ guess: 4, unit: "", run: "Ran.", agrees: true, approximate: true }, "You said 4: right.|The answer: 4 keys |Ran.", "rl-right"],
   [{ guess: "a", unit: "", choices: ["a", "b"], answer: "b", run: "Ran." }, "You said a: not quite.|The answer: 4 keys |Ran.", "rl-wrong"],
+  [{ guess: 4, unit: "", shown: "4 `keys`", code: [["4 ", "keys", ""]] }, "You said 4: right.|The answer: 4 keys ", "rl-right"],
   [{ guess: "b", unit: "", choices: ["a", "b"], answer: "b", code: [["no"], ["4 ", "keys"]] }, "You said b: right.|The answer: 4 keys ", "rl-right"],
 ], async (meta, text, verdict) => {
   answered();
