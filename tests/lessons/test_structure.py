@@ -10,9 +10,13 @@ import pytest
 
 from book.alive.syntax import to_python
 from book.tools.lessons import lessons
+from redislab.views.predictions import split_code
+from redislab.worlds.address_plans import DOCUMENTATION, LOOPBACK
 from tests.conventions.source_files import ROOT
 
 HIDDEN_LINES_PER_LESSON_MAX = 110
+# Numbers and signs, the names of nodes and data, and a function that is also a word.
+READS_AS_PROSE = re.compile(r"[^a-zA-Z]+|\w+-\d|v\d|Paris|billing|cached")
 LESSONS = lessons(ROOT)
 each_lesson = pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.path.stem)
 
@@ -133,3 +137,50 @@ def test_no_run_is_forced_into_a_choice(lesson):
         assert isinstance(seen, ast.Dict | ast.DictComp), ast.unparse(call)
         conditions = seen.values if isinstance(seen, ast.Dict) else [seen.value]
         assert not any(isinstance(each, ast.Constant) for each in conditions), ast.unparse(call)
+
+
+def test_a_simulated_lesson_that_shows_a_loopback_config_names_the_address_of_its_lab():
+    explained = {}
+    for lesson in LESSONS:
+        cells = nbformat.read(lesson.path, as_version=4).cells
+        text = "\n\n".join(cell.source for cell in cells).partition("## Try it on real Redis")[0]
+        if lesson.world == "sim" and re.search(r"(?m)^```text\n[^`]*127\.0\.0\.1", text):
+            explained[lesson.name] = names_both_addresses(lesson)
+    assert explained
+    assert all(explained.values()), explained
+
+
+def test_a_chapter_that_begins_on_real_ports_explains_both_addresses():
+    """The published outputs have one address, and a run in the browser prints the other."""
+    for chapter in ("01-measure", "02-replication"):
+        on_real_ports = (each for each in LESSONS if each.world == "live")
+        assert names_both_addresses(next(each for each in on_real_ports if chapter in each.name))
+
+
+def names_both_addresses(lesson):
+    cells = nbformat.read(lesson.path, as_version=4).cells
+    paragraphs = (line for cell in cells for line in cell.source.splitlines())
+    return any(f"`{LOOPBACK.host}`" in x and f"`{DOCUMENTATION.host}`" in x for x in paragraphs)
+
+
+@each_lesson
+def test_predictions_set_as_code_what_the_prose_always_does(lesson):
+    cells = nbformat.read(lesson.path, as_version=4).cells
+    prose = "\n".join(cell.source for cell in cells if cell.cell_type == "markdown")
+    prose = re.sub(r"(?s)```.*?```|\]\(.*?\)|<a .*?>", "", prose)
+    parts = re.split(r"`([^`\n]+)`", prose)
+    plain = " ".join(parts[::2]).lower()
+    predictions = " | ".join(
+        part
+        for cell in code_cells(lesson)
+        for call in calls(syntax_nodes(cell), "predict", "check")
+        for node in ast.walk(call)
+        if isinstance(node, ast.Constant) and isinstance(node.value, str) and " " in node.value
+        for part in split_code(node.value)[::2]
+    )
+
+    def has(text, name):
+        return re.search(rf"(?<![\w-]){re.escape(name)}(?![\w-])", text)
+
+    names = {name for name in parts[1::2] if not READS_AS_PROSE.fullmatch(name)}
+    assert not {name for name in names if has(predictions, name) and not has(plain, name.lower())}
