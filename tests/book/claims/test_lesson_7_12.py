@@ -16,6 +16,7 @@ from redislab import ClusterLab, SingleLab
 from redislab.lessons.caching.shop import PRODUCTS, open_shop
 from tests.book.claims.stepwise import Request
 from tests.book.conftest import ROOT
+from tests.lost_replies import LossyClient
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
 
@@ -39,7 +40,8 @@ def load_code(old="", new=""):
     module.body = [
         node
         for node in module.body
-        if isinstance(node, ast.FunctionDef | ast.Import) or ast.unparse(node).startswith("RATES")
+        if isinstance(node, ast.FunctionDef | ast.Import)
+        or (isinstance(node, ast.Assign) and ast.unparse(node.targets[0]).isupper())
     ]
     names = {}
     exec(compile(module, "lesson", "exec"), names)
@@ -196,9 +198,10 @@ def test_the_code_holds_on_every_server_and_in_a_cluster(advice_server, lab_clas
         assert shop.search([MOVE], "another read", "warm", category) == (7, [])
 
 
-LATE_KEY = 'cache.set(f"page:{category}:{current_version(cache, category)}:{currency}", page)'
+LATE_KEY = 'cache.set(f"page:{category}:{current_version(cache, category)}:{currency}:1", page)'
+WITH_TIME = "ARGV[1] .. table.concat(redis.call('TIME'), '.')"
 MISTAKES = {
-    "a version that repeats": ("uuid.uuid4().hex", '"1"', "price", None),
+    "a version that repeats": (WITH_TIME, "'1'", "price", None),
     "the version after the query": ("cache.set(key, page, ex=300)", LATE_KEY, "price", None),
     "only the new category": ('cache.delete(f"version:{old}")', "", "move out", None),
     "no lock": ('db.execute("BEGIN IMMEDIATE")', "", "two moves", "another read"),
@@ -212,6 +215,39 @@ def test_the_search_finds_each_mistake_that_the_lesson_warns_of(open_with, mista
     calls, category = RACES[race]
     shop = open_with(SingleLab("redis"), load_code(old, new))
     assert shop.search(calls, event, "cold", category)[1]
+
+
+@pytest.mark.redis
+@on_every_server(in_ci=[REDIS_8])
+def test_no_lost_reply_gives_a_stale_page_unless_the_version_lacks_the_time(open_with):
+    lab = SingleLab("redis")
+    shop = open_with(lab)
+
+    def read_and_update():
+        shop.read("kitchen")
+        shop.code["set_price"](shop.cache, shop.db, 2, 20)
+
+    def stale_after_each(name, *arguments, code=shop.code):
+        runs = lossy.lose_each_reply(
+            lambda: shop.reset("cold", "kitchen"),
+            lambda: code[name](lossy.client, shop.db, *arguments),
+            read_and_update,
+        )
+        return [shop.read("kitchen") != shop.render("kitchen") for _ in runs]
+
+    with closing(LossyClient(lab, decode_responses=True)) as lossy:
+        assert stale_after_each(*READ) == [False] * 4
+        assert stale_after_each(*SET_PRICE) == [False]
+        assert stale_after_each(*MOVE) == [False] * 2
+        without_time = load_code(WITH_TIME, "ARGV[1]")
+        assert stale_after_each(*READ, code=without_time) == [False, True, False, False]
+
+
+def test_a_new_exchange_rate_gets_a_new_page(open_with):
+    shop = open_with(SingleLab())
+    shop.read("kitchen")
+    shop.code["RATES"]["USD"] = 2
+    assert "Kettle 80.00" in shop.read("kitchen")
 
 
 def test_a_lost_delete_leaves_the_old_page_for_five_minutes(open_with):
