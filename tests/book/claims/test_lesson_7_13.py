@@ -7,7 +7,7 @@ import ast
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from functools import cache
+from functools import cache, partial
 from itertools import pairwise, product
 
 import pytest
@@ -17,6 +17,7 @@ from redislab import ClusterLab, SingleLab
 from redislab.lessons.caching.shop import open_shop
 from tests.book.claims.stepwise import Request
 from tests.conventions.source_files import ROOT
+from tests.lost_replies import LossyClient
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_8, on_every_server
 
@@ -24,7 +25,7 @@ pytestmark = pytest.mark.redis
 
 V1, V2 = KEYS = ("v1:price:1", "v2:price:1")
 OLD_PRICE, NEW_PRICE = 40, 45
-STEPS_MAX = 10
+STEPS_MAX = 11
 
 
 @cache
@@ -128,7 +129,7 @@ def hold_all_cases(shop, *, evicts):
     print(f"{len(cases())} cases, {runs} runs")  # noqa: T201
 
 
-@pytest.mark.timeout(900)  # the evictions multiply the runs by 21
+@pytest.mark.timeout(900)  # the evictions multiply the runs by 23
 @on_every_server(in_ci=[REDIS_8])
 @pytest.mark.parametrize(
     ("make_lab", "evicts"), sweep(product((SingleLab, ClusterLab), (False, True)))
@@ -149,14 +150,14 @@ def test_an_overtaken_copy_survives_an_eviction_of_each_key_at_each_step(shop_on
         shop = shop_on(lab)
         for eviction in product(range(STEPS_MAX), KEYS):
             shop.reset([V1])
-            shop.run(reads[0], ["v1", "v2"], [0, 0, 0, 1, 1, 1, 1], eviction)
+            shop.run(reads[0], ["v1", "v2"], [0, 0, 0, 0, 1, 1, 1, 1], eviction)
             assert {shop.read(each) for each in reads} == {NEW_PRICE}
 
 
 @pytest.mark.parametrize(
     "prefixes",
     [["v1"], ["v2", "v1"], ["v2"]],
-    ids=["without release 1", "new key deleted first", "clean-up before v1 has expired"],
+    ids=["without prepare", "new key deleted first", "clean-up before v1 has expired"],
 )
 def test_breaking_a_rule_leaves_a_stale_price(shop_on, prefixes):
     read = lesson()["read_v2_warm"]
@@ -164,13 +165,61 @@ def test_breaking_a_rule_leaves_a_stale_price(shop_on, prefixes):
         assert {OLD_PRICE} in shop_on(lab).outcomes(read, prefixes, [V1], [read], evicts=False)
 
 
-def test_a_copy_gives_a_stale_price_a_second_ttl(shop_on):
+@on_every_server(in_ci=[REDIS_8])
+def test_no_lost_reply_leaves_a_stale_price(shop_on):
     names = lesson()
+    warm, update = names["read_v2_warm"], names["update"]
+    with SingleLab("redis") as lab, closing(LossyClient(lab, decode_responses=True)) as lossy:
+        shop = shop_on(lab)
+
+        def prices():
+            return {shop.read(each) for each in (warm, names["read_v1"])}
+
+        def write(client):
+            update(client, shop.writer_db, 1, NEW_PRICE, ["v1", "v2"])
+
+        def read_and_write():
+            prices()
+            write(shop.client)
+
+        for filled, request, meanwhile, commands in (
+            ([], lambda: names["read_v1"](lossy.client, shop.reader_db, 1), read_and_write, 3),
+            ([], lambda: warm(lossy.client, shop.reader_db, 1), read_and_write, 5),
+            ([V1], lambda: warm(lossy.client, shop.reader_db, 1), read_and_write, 5),
+            ([V1], lambda: write(lossy.client), prices, 2),
+        ):
+            runs = lossy.lose_each_reply(partial(shop.reset, filled), request, meanwhile)
+            assert [prices() for _ in runs] == [{NEW_PRICE}] * commands
+
+
+@on_every_server(in_ci=[REDIS_8])
+def test_a_copy_expires_with_its_source(shop_on):
+    with SingleLab("redis") as lab:
+        shop = shop_on(lab)
+        for left in (100, 1800, 3500, None):
+            shop.reset([V1] if left else [])
+            if left:
+                shop.client.expire(V1, left)
+            assert shop.read(lesson()["read_v2_warm"]) == OLD_PRICE
+            assert shop.client.ttl(V2) == pytest.approx(left or lesson()["TTL"], abs=30)
+
+
+def test_a_copy_of_a_key_in_its_last_moment_gets_one_second(shop_on):
     with SingleLab() as lab:
         shop = shop_on(lab)
         shop.reset([V1])
-        names["update"](shop.client, shop.writer_db, 1, NEW_PRICE, [])
-        shop.client.expire(V1, 1)  # the last second of its TTL
-        assert shop.read(names["read_v2_warm"]) == OLD_PRICE
-        assert shop.client.ttl(V2) == names["TTL"]
-        assert shop.client.ttl(V1) == 1
+        shop.client.pexpire(V1, 400)  # TTL rounds this to 0, which SET refuses
+        assert shop.read(lesson()["read_v2_warm"]) == OLD_PRICE
+        assert shop.client.ttl(V2) == 1
+
+
+def test_a_product_that_is_a_string_is_refused_before_anything_changes(shop_on):
+    names = lesson()
+    with SingleLab() as lab:
+        shop = shop_on(lab)
+        for read, _ in names["RELEASES"].values():
+            with pytest.raises(ValueError, match="format code 'd'"):
+                read(shop.client, shop.reader_db, "01")
+        with pytest.raises(ValueError, match="format code 'd'"):
+            names["update"](shop.client, shop.writer_db, "01", NEW_PRICE, ["v1"])
+        assert (shop.client.dbsize(), names["query"](shop.writer_db, 1)) == (0, OLD_PRICE)
