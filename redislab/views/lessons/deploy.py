@@ -71,6 +71,7 @@ class DeployView(View):
     @scripted
     def change_price(self, *, deletes_both: bool = False) -> None:
         """Let the newest worker raise the price, and delete its own key or both."""
+        deletes_both = deletes_both and self.is_deployed  # the old code knows only its own key
         self.price += 5
         own = self._keys_in_use[-1]
         worker = tr(_WORKER_BY_KEY[own])
@@ -134,7 +135,9 @@ class DeployView(View):
             "holds": holds,
             "caption": join_sentences([what, *(complaints or [all_right])]),
             "verdict": "bad" if complaints else "",
-            "unavailable": ["deploy" if self.is_deployed else "roll back"],
+            "unavailable": ["deploy"]
+            if self.is_deployed
+            else ["roll back", "change and delete both"],
         }
         self._frame_count += 1
         return Frame(float(self._frame_count - 1), state)
