@@ -92,7 +92,7 @@ def source_of(cases, repeats):
     return "\n".join(parts)
 
 
-def play(project, cases, repeats, *options):
+def assert_all_pass(project, cases, repeats, *options):
     project.makepyfile(source_of(cases, repeats))
     plugin = ("-p", "redislab.testing", "--redislab-env=REDIS_URL", "--tb=short", "-q")
     result = project.runpytest_subprocess(*plugin, *options)
@@ -105,15 +105,17 @@ def test_every_fault_has_a_test():
 
 
 def test_the_faults_that_break_connections(project):
-    play(project, [(name, BODIES[name]) for name in ("crash", "restart_node")] + OTHER_STYLES, 2)
+    assert_all_pass(
+        project, [(name, BODIES[name]) for name in ("crash", "restart_node")] + OTHER_STYLES, 2
+    )
 
 
 def test_a_broken_tls_connection_counts_too(project):
-    play(project, OTHER_STYLES[-1:], 1, "--redislab-tls", "--redislab-env=CA=ca_file")
+    assert_all_pass(project, OTHER_STYLES[-1:], 1, "--redislab-tls", "--redislab-env=CA=ca_file")
 
 
 @pytest.mark.timeout(900)
 @pytest.mark.exhaustive(repeats="test_the_faults_that_break_connections")
 @pytest.mark.parametrize("case", [*BODIES.items(), *OTHER_STYLES], ids=lambda case: case[0])
 def test_each_fault_fifty_times(project, case):
-    play(project, [case], 25)
+    assert_all_pass(project, [case], 25)
