@@ -1,6 +1,7 @@
-"""`exercise` for this chapter, whose answers are coroutines: it also names a forgotten `await`.
+"""What the checkers of this chapter share, whose answers are coroutines.
 
-Such a call never reaches Redis, so a checker sees only a symptom, such as a lock that has expired.
+`exercise` also names a forgotten `await`. Such a call never reaches Redis, so a checker sees only a
+symptom, such as a lock that has expired.
 """
 
 import functools
@@ -13,6 +14,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 from redislab import views
+from redislab.caching import Application
+from redislab.caching.wording import WRONG_VALUE
 from redislab.i18n import join_sentences, tr
 from redislab.views import Feedback
 
@@ -46,6 +49,13 @@ def exercise[**Arguments](checker: Callable[Arguments, str]) -> Callable[Argumen
         return replace(feedback, message=join_sentences([hint, feedback.message]))
 
     return check_answer
+
+
+def require_right_values(app: Application) -> None:
+    """Require that no read so far has returned a wrong value, even where it was allowed to fail."""
+    for request in app.requests:
+        if request.failure and request.failure.problem == WRONG_VALUE:
+            views.require(False, tr("{failure}.", failure=request.failure))
 
 
 def _forgotten_await(coroutine: object, answers: Iterable[object]) -> str:

@@ -27,7 +27,7 @@ from redislab.caching.wording import TIMED_OUT
 from redislab.experiments.cache_tuning import run_double_delete
 from redislab.i18n import join_sentences, tr, trc
 from redislab.labs.core.arguments import WorldName
-from redislab.lessons.caching._checking import exercise
+from redislab.lessons.caching._checking import exercise, require_right_values
 from redislab.lessons.caching._interruptions import (
     ROWS_MAX,
     Interruption,
@@ -247,6 +247,7 @@ def _check_lone_readers(get: Function, update: Function) -> None:
                     cause=tr("a reader crashed") if row else tr("an update"),
                 ),
             )
+        require_right_values(app)
 
 
 def _check_contention(get: Function, update: Function) -> None:
@@ -301,7 +302,7 @@ def _check_contention(get: Function, update: Function) -> None:
 
 
 def _check_unused_leases(get: Function, update: Function) -> None:
-    """Require fresh reads when an update overtakes a reader that has no value to store."""
+    """Require that a reader with no value to store releases its lease, and nothing else."""
     refused: set[str] = set()
 
     async def refuse_first_query(request: Request, step: Step) -> None:
@@ -317,6 +318,7 @@ def _check_unused_leases(get: Function, update: Function) -> None:
     advice = tr("Can giving up a lease remove a marker?")
     starts = [Schedule(Arrival(0, "get", ""))] * 2  # the workload always creates the first row
     rounds = [[Interruption(0.06, (Arrival(0.005, "update", "", "$11"),))]]
+    kept = []
     for rows, hook, situation in cases:
         with SingleLab() as lab:
             database = Database(workers=ROWS_MAX, replica_lag=_LAG_SECONDS, rows=rows)
@@ -328,3 +330,11 @@ def _check_unused_leases(get: Function, update: Function) -> None:
                     found = interleave(stale, requests)
                     sentences = [situation, found.summary, advice, story(found.calls)]
                     require(False, join_sentences(sentences))
+            key = row_key(ROWS_MAX)
+            app.play([Arrival(0, "get", key)])
+            app.advance(0.05)  # for a release in the background
+            require_right_values(app)
+            if str(lab.client(decode_responses=True).get(key)).startswith("lease:"):
+                kept.append(situation)
+    problem = tr("Its lease stayed in the key, so nobody can cache the row until that expires.")
+    require(not kept, join_sentences([*kept[:1], problem]))

@@ -12,7 +12,7 @@ from redislab.caching.plans import row_key
 from redislab.experiments.on_call import KEYS, QUERY_SECONDS, Site
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import WorldName
-from redislab.lessons.caching._checking import exercise
+from redislab.lessons.caching._checking import exercise, require_right_values
 from redislab.views import Boxes, Curve, Figure, Limit, Outcome, Slider, Table, require
 
 if TYPE_CHECKING:
@@ -250,6 +250,7 @@ def check_self_healing(get: Function) -> str:
         _check_later_misses(site.app)
         _check_shared_query(site.app)
         _check_crashes(site.app)
+        require_right_values(site.app)
     return tr("The site recovered by itself in {seconds} seconds.", seconds=seconds)
 
 

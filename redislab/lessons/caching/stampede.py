@@ -28,7 +28,7 @@ from redislab.experiments.overload import Function
 from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons._servers import print_server
-from redislab.lessons.caching._checking import exercise
+from redislab.lessons.caching._checking import exercise, require_right_values
 from redislab.views import (
     ApplicationView,
     Bar,
@@ -342,7 +342,9 @@ def check_never_wait(get: Function) -> str:
     )
     for check in (_check_failed_refresh, _check_competing_readers, _check_crashed_refresh):
         with SingleLab() as lab:
-            check(Application(lab, get, database=Database(workers=100, latency=_QUERY_SECONDS)))
+            shop = Application(lab, get, database=Database(workers=100, latency=_QUERY_SECONDS))
+            check(shop)
+            require_right_values(shop)
     return tr("One query per expiry, and none of {reads} reads waited.", reads=trial.reads)
 
 

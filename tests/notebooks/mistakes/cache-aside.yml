@@ -142,6 +142,7 @@
       check_marker(read, mark)
     says: crashed
   - code: |
+      RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end"
       async def mark(cache, db, key, value):
           await db.write(key, value)
           await cache.set(key, "just written", px=500)
@@ -153,7 +154,14 @@
               return value
           lease = f"lease:{random.random()}"
           await cache.set(key, lease, nx=True, px=3000)
-          value = await db.read(key)
+          value = None
+          try:
+              value = await db.read(key)
+          finally:
+              if value is None:
+                  await cache.eval(RELEASE, 1, key, lease)
+          if value is None:
+              return None
           await cache.eval(FILL, 1, key, lease, value)
           return value
       check_marker(read, mark)
@@ -310,6 +318,7 @@
     exhaustive: true
   - code: |
       # After a refused fill, it starts over.
+      RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end"
       async def mark(cache, db, key, value):
           await db.write(key, value)
           await cache.set(key, "just written", px=500)
@@ -321,7 +330,14 @@
               return value
           lease = f"lease:{random.getrandbits(48):x}"
           granted = await cache.set(key, lease, nx=True, ex=10)
-          value = await db.read(key)
+          value = None
+          try:
+              value = await db.read(key)
+          finally:
+              if value is None:
+                  await cache.eval(RELEASE, 1, key, lease)
+          if value is None:
+              return None
           if granted and not await cache.eval(FILL, 1, key, lease, value):
               return await read(cache, db, key)
           return value
@@ -330,6 +346,7 @@
     exhaustive: true
   - code: |
       # Readers wait for the one that has the lease.
+      RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end"
       async def mark(cache, db, key, value):
           await db.write(key, value)
           await cache.set(key, "just written", px=500)
@@ -343,7 +360,14 @@
           if not await cache.set(key, lease, nx=True, ex=2):
               await asyncio.sleep(0.05)
               return await read(cache, db, key)
-          value = await db.read(key)
+          value = None
+          try:
+              value = await db.read(key)
+          finally:
+              if value is None:
+                  await cache.eval(RELEASE, 1, key, lease)
+          if value is None:
+              return None
           await cache.eval(FILL, 1, key, lease, value)
           return value
       check_marker(read, mark)
@@ -422,7 +446,8 @@
     says: Can giving up a lease remove a marker?
     misjudged: true
   - code: |
-      # A failed query is tried again, and the lease is left to expire.
+      # A failed query is tried again.
+      RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end"
       async def mark(cache, db, key, value):
           await db.write(key, value)
           await cache.set(key, "just written", px=500)
@@ -440,7 +465,78 @@
               value = await db.read(key, primary=True)
           if granted and value is not None:
               await cache.eval(FILL, 1, key, lease, value)
+          if value is None:
+              await cache.eval(RELEASE, 1, key, lease)
           return value
       check_marker(read, mark)
     right: true
+    exhaustive: true
+  - code: |
+      # The lease is never released.
+      RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end"
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = await db.read(key)
+          if granted and value is not None:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: Its lease stayed in the key
+    misjudged: true
+  - code: |
+      # The lease is released only for a missing row.
+      RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end"
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          if (value := await db.read(key)) is None:
+              await cache.eval(RELEASE, 1, key, lease)
+          if granted and value is not None:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: Its lease stayed in the key
+    misjudged: true
+  - code: |
+      # A failed query looks like a missing row.
+      RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end"
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          try:
+              value = await db.read(key)
+          except Exception:
+              value = None
+          if value is None:
+              await cache.eval(RELEASE, 1, key, lease)
+          if granted and value is not None:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: returned a wrong value
     exhaustive: true

@@ -275,3 +275,21 @@
       check_self_healing(get)
     says: the site was still down
     exhaustive: true
+  - code: |
+      # It sheds load by reporting that the row doesn't exist.
+      queries = []
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is not None:
+              return value
+          if len(queries) >= 6:
+              return None
+          queries.append(key)
+          try:
+              row = await db.read(key)
+              await cache.set(key, row, ex=40)
+              return row
+          finally:
+              queries.remove(key)
+      check_self_healing(get)
+    says: returned a wrong value
+    exhaustive: true

@@ -296,6 +296,20 @@
       check_never_wait(read)
     says: A refresh failed
     exhaustive: true
+  - code: |
+      # A miss returns nothing.
+      async def never_wait(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              await refresh(cache, db, key)
+              return None
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry and await cache.set(f"lock:{key}", 1, nx=True, ex=1):
+              asyncio.create_task(refresh(cache, db, key))
+          return value
+      check_never_wait(never_wait)
+    says: returned a wrong value
+    misjudged: true
 2:
   - code: |
       async def insert(cache, db, key, value):
