@@ -8,6 +8,7 @@ questions:
   why did i lose writes after a failover: how-sentinels-agree manual-failover automatic-failover failure-and-consistency review-sentinel
   can i read from a replica: read-write-split review-replicate
   how do i add a node to the cluster: maintenance runbooks-cluster
+  delete_pattern is slow: invalidating-pages
   how do i invalidate every page that contains a row: invalidating-pages review-cache
   should i delete or update the cache: cache-aside review-cache
   what happens when redis runs out of memory: eviction review-cache
