@@ -2,6 +2,7 @@
 
 import re
 from contextlib import ExitStack
+from itertools import product
 from typing import ClassVar
 
 import pytest
@@ -30,7 +31,7 @@ class Meter:
 
 
 class Dashboard:
-    heavy: ClassVar = {"test": "MSET", "clients": 50, "payload (bytes)": 8192, "pipeline": 8}
+    heavy: ClassVar = {"test": "MSET", "clients": 50, "payload (bytes)": 2048, "pipeline": 8}
     light: ClassVar = {"test": "SET", "clients": 5, "payload (bytes)": 3, "pipeline": 1}
 
     @staticmethod
@@ -125,3 +126,22 @@ def test_the_meter_refuses_a_replica_that_has_left_until_it_is_back(keep):
     view.lab.follow(view.replica, master)
     assert measure(view, Meter.light) == ""
     assert view.runs[-1].reads.stale == 0
+
+
+@pytest.mark.end_to_end
+def test_a_benchmark_obeys_littles_law_at_every_corner_of_its_sliders(keep):
+    view = BenchmarkDashboard.from_script({"made": {"seed": 1, "seconds": 0.8}, "steps": []}, 0)
+    keep(view.lab)
+    sliders = [each for row in view.panel.rows for each in row if each.kind == "slider"]
+    corners = product(*((each.values[0], each.values[-1]) for each in sliders))
+    refused = []
+    for values in (*corners, (50, 65536, 16)):  # and the lesson's run with large values
+        load = {each.name: value for each, value in zip(sliders, values, strict=True)}
+        if measure(view, {"test": "GET", **load}):
+            refused.append(values)
+            continue
+        run = view.runs.totals[-1]
+        in_flight = run.throughput * run.p50_ms / 1000
+        assert in_flight == pytest.approx(load["clients"] * load["pipeline"], rel=0.05), load
+    assert refused == [(500, 65536, 64)]  # 2 GB in flight
+    assert "batch would carry 105 MB" in measure(view, {"test": "LRANGE_100", "clients": 1})

@@ -83,7 +83,7 @@ def opening_view(lab: SingleLab, seconds: float) -> BenchmarkDashboard:
     # A busy second is slow to simulate.
     dashboard = BenchmarkDashboard.of(lab, seconds=seconds / 10 if lab.world == "sim" else seconds)
     for load in _LOADS:
-        dashboard.start("GET", clients=_CLIENTS, **load)
+        dashboard.start("GET", clients=_CLIENTS, extend=True, **load)
         dashboard.wait()
     dashboard.open_at(dashboard.recording.frames[-1].time)
     dashboard.feature("payload (bytes)", "pipeline", "Start", "Stop")

@@ -10,7 +10,7 @@ source histogram is too fine for a screen.
 
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from threading import Thread
 from typing import Any, Protocol, Self
 
@@ -42,8 +42,15 @@ IN_FLIGHT_BYTES_MAX = 128_000_000
 _VALUES_PER_REQUEST = {"LRANGE_100": LIST_LENGTH, "MSET": 10}
 _TESTS_WITHOUT_PAYLOAD = frozenset({"INCR", "PING_MBULK"})
 SLIDER_WIDTH = "min(100%, 26rem)"
-# A simulated run is as steady as a long one, and a busy second takes many seconds to simulate.
-SIMULATED_SECONDS_MAX = 0.04
+SIMULATED_SECONDS_MAX = 0.04  # a busy second takes many seconds to simulate
+# In a round, every client gets the replies to one batch. A deadline cuts off up to one round, which
+# is 5% of this many.
+TIMED_ROUNDS_MIN = 20
+# A simulation is steady after its first round, and a real server only after several.
+SIMULATED_ROUNDS_MIN = 3
+BATCHES_MIN = 20  # a simulated server is charged for its last reply only after the run
+BATCH_BYTES_MAX = 20_000_000  # so that those batches take only seconds to simulate
+WHOLE_ROUNDS_SECONDS_MAX = 60.0  # in case the server has stopped answering
 WINDOWS_MIN = 8  # per run, so that a short one has a curve too
 
 
@@ -248,6 +255,7 @@ class BenchmarkDashboard(ExperimentView):
         self.cell_thread_only = not background
         self._prepare = prepare
         self._run: Run | None = None
+        self._is_stopped = False
         self._thread: Thread | None = None
 
     @classmethod
@@ -287,9 +295,18 @@ class BenchmarkDashboard(ExperimentView):
 
     @scripted
     def start(
-        self, test: str = "SET", *, clients: int = 50, payload: int = 3, pipeline: int = 1
+        self,
+        test: str = "SET",
+        *,
+        clients: int = 50,
+        payload: int = 3,
+        pipeline: int = 1,
+        extend: bool = False,
     ) -> None:
-        """Start a run with `payload` in bytes; raise ValueError if a run is in progress."""
+        """Start a run with `payload` in bytes; raise ValueError if a run is in progress.
+
+        With `extend`, a run that is too short for its load is replaced by a longer one.
+        """
         if self._thread is not None and self._thread.is_alive():
             raise translated_refusal(ValueError, tr_noop("a run is in progress: stop it first"))
         shown: dict[str, str | int] = {"test": test, "clients": clients, "pipeline": pipeline}
@@ -306,26 +323,30 @@ class BenchmarkDashboard(ExperimentView):
             window_s=min(Settings.window_s, self._seconds / WINDOWS_MIN),
             **self._address,
         )
-        if self._prepare is not None:
-            self._prepare(test, payload)
+
+        def launch(settings: Settings) -> Iterator[Window]:
+            if self._prepare is not None:
+                self._prepare(test, payload)
+            self._run = self._start_run(settings)
+            return self._run.stream()
+
+        self._is_stopped = False
+        windows = launch(settings)
+        if extend:
+            windows = self._extended(windows, settings, launch)
         size = [tr("{size:,} bytes", size=payload)] if payload != 3 else []
         self.runs.begin(join_list([label_of(settings), *size], conjunction=False))
-        self._run = self._start_run(settings)
-        load: dict[str, Any] = {"test": test, "clients": clients, "pipeline": pipeline}
-        load["payload (bytes)"] = payload
-        for name, value in load.items():  # so that the reader's next run varies this one
-            if value in self.panel[name].values:
-                self.panel[name].value = value
         if self._background:
             self._thread = Thread(
-                target=self._record_run_windows, name="redislab-dashboard", daemon=True
+                target=self._record_windows, args=[windows], name="redislab-dashboard", daemon=True
             )
             self._thread.start()
         else:
-            self._record_run_windows()
+            self._record_windows(windows)
 
     def stop(self) -> None:
         """Stop the current run, if any."""
+        self._is_stopped = True
         if self._run is not None:
             self._run.stop()
 
@@ -388,8 +409,9 @@ class BenchmarkDashboard(ExperimentView):
         """Start a run with the form's settings, unless it would keep too much data in flight."""
         names = ("test", "clients", "payload (bytes)", "pipeline")
         test, clients, payload, pipeline = (self.panel[name].value for name in names)
-        in_flight = clients * pipeline * payload * _VALUES_PER_REQUEST.get(test, 1)
-        if test not in _TESTS_WITHOUT_PAYLOAD and in_flight > IN_FLIGHT_BYTES_MAX:
+        values = 0 if test in _TESTS_WITHOUT_PAYLOAD else _VALUES_PER_REQUEST.get(test, 1)
+        batch = pipeline * payload * values
+        if (in_flight := clients * batch) > IN_FLIGHT_BYTES_MAX:
             reason = tr_noop(
                 "This load would keep {size:,.0f} MB in flight, and the limit here is"
                 " {limit:,.0f} MB. Lower the clients, payload or pipeline."
@@ -397,17 +419,48 @@ class BenchmarkDashboard(ExperimentView):
             raise translated_refusal(
                 ValueError, reason, size=in_flight / 1e6, limit=IN_FLIGHT_BYTES_MAX / 1e6
             )
-        self.start(test, clients=clients, payload=payload, pipeline=pipeline)
+        if batch > BATCH_BYTES_MAX:
+            reason = tr_noop(
+                "One batch would carry {size:,.0f} MB, and the limit here is {limit:,.0f} MB."
+                " Lower the payload or pipeline."
+            )
+            raise translated_refusal(
+                ValueError, reason, size=batch / 1e6, limit=BATCH_BYTES_MAX / 1e6
+            )
+        self.start(test, clients=clients, payload=payload, pipeline=pipeline, extend=True)
 
-    def _record_run_windows(self) -> None:
+    def _extended(
+        self,
+        windows: Iterator[Window],
+        settings: Settings,
+        launch: Callable[[Settings], Iterator[Window]],
+    ) -> Iterator[Window]:
+        """Yield a timed run's windows once it is long enough, or else a run of whole rounds."""
+        in_flight = settings.clients * settings.pipeline
+        held: list[Window] = []
+        rounds = 0
+        for window in windows:
+            held.append(window)
+            rounds = sum(each.requests for each in held) // in_flight
+            if rounds >= TIMED_ROUNDS_MIN or window.errors:
+                yield from held
+                yield from windows
+                return
+        if not self._is_stopped:
+            simulated = max(SIMULATED_ROUNDS_MIN, math.ceil(BATCHES_MIN / settings.clients))
+            fewest = TIMED_ROUNDS_MIN if self._background else simulated
+            requests = in_flight * max(rounds + 1, fewest)
+            seconds = WHOLE_ROUNDS_SECONDS_MAX  # one window, because replies come in bursts
+            longer = replace(settings, requests=requests, duration_s=seconds, window_s=seconds)
+            yield from (each for each in launch(longer) if not self._is_stopped)
+
+    def _record_windows(self, windows: Iterator[Window]) -> None:
         """Record each measurement window of the current run, and update the progress bar."""
-        run = self._run
-        if run is None:
-            return
         try:
-            for window in run.stream():
+            for window in windows:
                 self.runs.add(window)
-                self.panel["progress"].value = window.start_s + window.duration_s
+                elapsed = window.start_s + window.duration_s
+                self.panel["progress"].value = min(elapsed, self._seconds)
         except Exception as error:
             if isinstance(error, BenchmarkError):  # worded like redis-benchmark's own messages
                 refusal(error)
