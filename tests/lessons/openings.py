@@ -4,13 +4,18 @@ import ast
 import json
 from contextlib import ExitStack, closing, contextmanager
 
+from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.display import View
 from redislab.views.resume import resume_recording
 from tests.book.conftest import ROOT
 
 
 def opening_recording(name):
-    """Run a lesson's cells up to the first that shows a view, and return that view's recording."""
+    return recorded_opening(name)[0]
+
+
+def recorded_opening(name):
+    """Run a lesson's cells up to the first that shows a view; return its recording and settings."""
     cells = json.loads((ROOT / f"{name}.ipynb").read_text("utf-8"))["cells"]
     names = {}
     for cell in (each for each in cells if each["cell_type"] == "code"):
@@ -23,8 +28,20 @@ def opening_recording(name):
             view := eval(compile(ast.Expression(last.value), name, "eval"), names), View
         ):
             with closed_afterward(view):
-                return view.recording
+                return view.recording, settings_of(view)
     raise AssertionError(f"{name} has no view")
+
+
+def settings_of(view):
+    """Return the value of each of a view's fields, including those under "Explore"."""
+    return {x.name: x.value for row in view.panel.rows for x in row if x.kind != "button"}
+
+
+def last_write_rate(recording):
+    """Return the bytes per second of a recording's last `write_for`; None if it has none."""
+    actions = Scenario.from_json(recording.meta["scenario"]).actions
+    rates = [each.options["bytes_per_second"] for each in actions if each.do == "write_for"]
+    return rates[-1] if rates else None
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""The action of every opening lab works whenever it is offered, and leads to no dead end."""
+"""Every opening lab goes live with its settings, and its action works and leads to no dead end."""
 
 from functools import cache
 
@@ -6,8 +6,16 @@ import pytest
 
 from book.tools.lessons import lessons
 from redislab.views.lessons.failover_demo import record_failover
+from redislab.views.topologies.replication import WRITE_SLIDER_LABEL, TopologyView
 from tests.book.conftest import ROOT
-from tests.lessons.openings import action_of, moments_of, opening_recording, taken_over
+from tests.lessons.openings import (
+    action_of,
+    last_write_rate,
+    moments_of,
+    recorded_opening,
+    settings_of,
+    taken_over,
+)
 from tests.tiers import sweep
 from tests.views.conftest import captions
 from tests.views.monkey import Monkey
@@ -25,9 +33,20 @@ IN_CI = ("welcome", "failure-and-consistency", "limits-of-gossip", "eviction", "
 WITHOUT_BUTTON = ("first-server", "benchmark", "persistence", "passwords", "which-mode", "queues")
 
 
-@cache
+opening_of = cache(recorded_opening)
+
+
 def recording_of(name):
-    return record_failover() if name == "welcome" else opening_recording(name)
+    return record_failover() if name == "welcome" else opening_of(name)[0]
+
+
+def assert_keeps_settings(view, name):
+    """Compare a lab that went live at its end with the recorded one."""
+    recording, settings = opening_of(name)
+    assert settings_of(view) == settings
+    # A lesson writes through the lab, so only here can its load and its slider disagree.
+    if isinstance(view, TopologyView) and (rate := last_write_rate(recording)):
+        assert settings[WRITE_SLIDER_LABEL] == rate
 
 
 def is_offered(action, recording, frame):
@@ -51,17 +70,32 @@ def caption_after_pressing(view, action, captions):
 
 
 @pytest.mark.parametrize("name", [lesson.name for lesson in lessons(ROOT)])
-def test_the_action_changes_the_caption_at_the_start_the_middle_and_the_end(name, captions):
+def test_a_live_lab_keeps_its_settings_and_its_action_always_changes_the_caption(name, captions):
     recording = recording_of(name)
     action = action_of(recording)
     moments = moments_of(recording) if action else {}
     offered = {at: frame for at, frame in moments.items() if is_offered(action, recording, frame)}
     assert bool(offered) == bool(action)
+    if "scenario" in recording.meta and "end" not in offered:
+        with taken_over(recording, recording.frames[-1]) as view:
+            assert_keeps_settings(view, name)
     for at, frame in offered.items():
         with taken_over(recording, frame) as view:
+            if at == "end":
+                assert_keeps_settings(view, name)
             caption = caption_after_pressing(view, action, captions)
         print(f"{name}, {action!r} at the {at}: {caption}")  # noqa: T201
         assert caption, at
+
+
+def test_a_short_cut_in_the_lesson_on_the_backlog_ends_in_a_partial_resync(captions):
+    recording = recording_of("notebooks/02-replication/how-replicas-sync")
+    with taken_over(recording, recording.frames[-1]) as view:
+        monkey = Monkey(view, seed=0)
+        for button in ("cut off a replica", "heal all"):
+            monkey.press(button)
+            monkey.press("run 10 s")
+        assert captions.read(view)[0].endswith("A partial resync from the backlog was enough.")
 
 
 def offered_button(monkey, action):

@@ -41,6 +41,7 @@ __all__ = [
 ]
 
 _FRAME_SECONDS = 15
+_WRITE_RATE = 6000  # bytes per second, so that the backlog lasts three minutes
 _SHORT_TIMEOUT = {"repl-timeout": 5, "repl-ping-replica-period": 1}
 
 
@@ -61,7 +62,7 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
         lab.client().set("report", "x" * 10_000)  # so that it has missed something at once
         view.watch.sample()
         for _ in range(120 // _FRAME_SECONDS):
-            lab.write_for(_FRAME_SECONDS, 6000, value_bytes=10_000, step=3.0)
+            lab.write_for(_FRAME_SECONDS, _WRITE_RATE, value_bytes=10_000, step=3.0)
             view.watch.sample()
     view.watch.heal()
     while not lab.snapshot().in_sync:
@@ -70,6 +71,7 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     lab.run_for(8.5)  # any later, and the label of FULLRESYNC runs into the replica
     view.watch.sample()
     view.open_at(lab.now)  # with the master's answers on their way
+    view.panel["writes"].value = _WRITE_RATE
     view.feature("cut off a replica", "heal all", "writes")
     view.recorder.set_meta(
         speed=10,

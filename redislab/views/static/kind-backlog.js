@@ -305,8 +305,11 @@ export default {
         return;
       }
       if (!hasRing) {
-        const recent = state.replicas.filter(({ connected, cut }) => connected && !cut)
-          .flatMap((each) => resyncs.findLast(({ name, time }) => name === each.name && time <= now && now - time < RESYNC_SHOWN_SECONDS) ?? []);
+        const recent = state.replicas.filter(({ connected, cut }) => connected && !cut).flatMap((each) => {
+          const outage = outages.findLast(({ name, since }) => name === each.name && since <= now);
+          const from = Math.max(now - RESYNC_SHOWN_SECONDS, outage?.since ?? 0); // a resync says nothing about a later outage
+          return resyncs.findLast(({ name, time }) => name === each.name && time >= from && time <= now) ?? [];
+        });
         const description = joinPhrases([describe(state), ...recent.flatMap((each) => [each.name, outcomeOf(each).text])]);
         const axis = { left: 4, right: width - 4, y: ROW_HEIGHT * state.replicas.length, start: recorded[0].time, end: recorded[recorded.length - 1].time };
         const past = [...recorded.filter(({ time }) => time < now), { time: now, state }];

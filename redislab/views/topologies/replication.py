@@ -59,7 +59,7 @@ FRAMES_MAX = 300  # per recording: a frame of four nodes is about 600 bytes of J
 ACK_INTERVAL_SECONDS = 0.8  # short enough to draw every REPLCONF ACK
 ID_LENGTH = 6  # of a replication ID in a frame
 KEYS_PER_PRESS = 1000  # written by the button
-WRITE_RATE_CHOICES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes per second, on the slider
+WRITE_RATE_CHOICES = (0, 1_000, 6_000, 10_000, 50_000, 100_000, 500_000)  # bytes per second
 DEFAULT_WRITE_RATE = 50_000  # the slider's initial value
 WRITE_SLIDER_LABEL = tr_noop("writes")  # the slider's label
 CUT_BUTTON_LABEL = tr_noop("cut off a replica")
@@ -360,11 +360,17 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
 
     # -- what the buttons do -----------------------------------------------------------------------
 
-    def cut_off_replica(self) -> None:
-        """Cut the link between the master and a replica; raise LookupError if none is left."""
+    def cut_off_replica(self, *, disconnect: bool = False) -> None:
+        """Cut the link between the master and a replica; raise LookupError if none is left.
+
+        With `disconnect`, their connection breaks at once instead of after `repl-timeout`.
+        """
         if not (replica := self._uncut_replica()):
             raise translated_refusal(LookupError, tr_noop("No replica is connected to a master."))
-        self.cut(self._backlog_state.master, replica)
+        master = self._backlog_state.master
+        if disconnect:
+            self.lab.drop(master, replica)
+        self.cut(master, replica)
 
     def check_writable(self) -> None:
         """Raise a refusal if, as of the last frame, the client cannot reach a master.
@@ -546,6 +552,10 @@ class BacklogView(TopologyView):
     """A view of the backlog as a circular buffer, with the topology view's controls."""
 
     kind = "backlog"
+
+    def _cut_off_replica(self) -> None:
+        """Also break the connection, because one that survives never needs the backlog."""
+        self.watch.cut_off_replica(disconnect=True)
 
 
 @fallback_for("replication")

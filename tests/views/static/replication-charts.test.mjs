@@ -146,4 +146,8 @@ test("missed writes pile up on the time axis against the backlog's size, and the
   match(await textsAt(3, 1600, "FULLRESYNC"), /missed writes \| r \| It had to copy all the data again$/);
   match(await textsAt(2, 1600, "CONTINUE"), /r \| partial resync possible$/);
   match(await textsAt(4, 1600, "CONTINUE"), /r \| connected$/);
+  const traffic0 = [[21, "m", "r", "replication", "FULLRESYNC A", "FULLRESYNC", "", 1]];
+  const states = [true, false, true, false, true].map((isUp) => ({ ...backlog(2500, isUp), nodes: undefined }));
+  const cutAgain = await mount("backlog", states, { width, index: 4, times: [0, 5, 22, 24, 26], meta: { opening: { ring: false }, traffic0 } });
+  match(cutAgain.texts(".rl-chart text:not(.rl-tick)").join(" | "), /r \| connected$/);
 }));
