@@ -151,8 +151,8 @@ def test_default_hash_spreads_the_load_of_a_client_unevenly():
 def test_failing_shard_opens_with_a_stale_read_and_the_new_value_stranded():
     recording = failing_shards.opening_view(7).recording
     state = recording.frames[recording.meta["open"]].state
-    assert state["read"] == ["color", "red"]
-    assert [copy["value"] for copy in state["followed"]["color"].values()] == ["blue", "red", None]
+    assert state["read"] == ["plan", "free"]
+    assert [copy["value"] for copy in state["followed"]["plan"].values()] == ["paid", "free", None]
 
 
 def test_hashes_that_the_text_warns_about_clump_the_keys():

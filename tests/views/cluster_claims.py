@@ -202,6 +202,11 @@ PROXY = {
     "@ has ejected ([\\w-]+)": lambda f, _, shard: shard in getattr(f.now, "ring", f.now).ejected,
     "@ is up, but": lambda f, name: f.state(name) == "running" and name in f.now.ejected,
     "@ is back on the ring": lambda f, name: name not in f.now.ejected,
+    "@ is running again": lambda f, name: f.state(name) == "running",
+    "where (\\S+) is still .*? The last SET went to @": lambda f, key, name: any(
+        each.target == name and b"SET" in each.data.upper() and str(key).encode() in each.data
+        for each in f.lab.journal.messages
+    ),
     "@ was (added|removed)": lambda f, name, change: (
         (name in [each.name for each in f.lab.shards]) == (change == "added")
     ),

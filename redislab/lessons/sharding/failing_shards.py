@@ -33,21 +33,21 @@ def opening_view(seed: int) -> ProxyView:
     ) as stage:
         view = stage.view()
         view.watch.run_for(0.5)
-        stage.cli("SET color red")
+        stage.cli("SET plan free")
         view.watch.run_for(2)
         view.watch.kill("redis-2")
         view.watch.run_for(1)
-        stage.cli("SET color blue")
+        stage.cli("SET plan paid")
         view.watch.run_for(2)
         view.watch.restart("redis-2")
         view.watch.run_for(1.5)
         # The lesson's text says that the old value comes back.
-        expect(stage.cli("GET color") == '"red"')
+        expect(stage.cli("GET plan") == '"free"')
         view.watch.run_for(2)
         view.open_at(stage.now)
     view.feature("kill a shard", "restart dead shards", "heal all")
     view.recorder.set_meta(opening={"buttons": 2, "omit": ["legend"], "flags": ["kill", "start"]})
-    view.suggest(("proxy-1", "GET color"), ("redis-1", "GET color"), ("proxy-1", "SET color green"))
+    view.suggest(("proxy-1", "GET plan"), ("redis-1", "GET plan"), ("proxy-1", "SET plan trial"))
     return view
 
 

@@ -25,6 +25,7 @@ import { verdictOf } from "./write-result.js";
  */
 
 const ATTEMPT = /^(\+try-failover|-failover-abort|\+switch-master)/;
+const FAULT_OR_REPAIR = /^(kill|stop|crash|start|pause|resume|cut|partition|heal)$/;
 
 /** @type {<Facts, Result>(table: Table<Facts, Result>, facts: Facts) => Result | undefined} */
 function firstMatch(table, facts) {
@@ -139,8 +140,10 @@ const proxyTrouble = ({ state: { proxies, shards, cuts } }) => firstMatch(PROXY_
   cutOff: proxies.find(({ name }) => isCut(cuts, "client", name)),
 });
 
-/** @type {Table<import("./proxy-model.js").PoolChange & {isAutomatic?: boolean, misses: string}, string>} */
+/** @type {Table<import("./proxy-model.js").PoolChange & {isAutomatic?: boolean, misses: string, stale?: Record<string, string>}, string>} */
 const POOL_CHANGE = [
+  ({ action, stale }) => action === "returned" && stale
+    && tr("{shard} is back on the ring, where {key} is still “{old}”. The last SET went to {other}, where it's “{value}”.", stale),
   ({ action, shard, isAutomatic }) => action === "returned" && isAutomatic
     && tr("{shard} is back on the ring.", { shard }),
   ({ action, shard }) => action === "returned"
@@ -152,13 +155,29 @@ const POOL_CHANGE = [
   ({ shard, misses }) => joinSentences([tr("{shard} was removed, which remapped keys but moved no data.", { shard }), misses]),
 ];
 
+/** @type {(state: State, shard: string) => Record<string, string> | undefined} A followed key whose latest SET the shard has missed. */
+function staleKey({ followed = {}, written = {} }, shard) {
+  for (const [key, other] of Object.entries(written)) {
+    const [old, value] = [shard, other].map((name) => followed[key]?.[name]?.value);
+    if (old && value && old !== value) return { shard, key, old, other, value };
+  }
+  return undefined;
+}
+
 /** @type {(change: import("./proxy-model.js").PoolChange, moment: Moment) => string} */
 function describeChange(change, { state, isReading }) {
   const misses = isReading ? tr("A read of such a key misses if its new shard has no copy.") : "";
-  return firstMatch(POOL_CHANGE, { ...change, isAutomatic: state.result?.is_automatic, misses }) ?? "";
+  return firstMatch(POOL_CHANGE, { ...change, isAutomatic: state.result?.is_automatic, misses, stale: staleKey(state, change.shard) }) ?? "";
 }
 
-/** @type {(moment: Moment) => string} The latest change to a ring's shards, or "". */
+/** @type {(event: import("./proxy-model.js").LabEvent, change: import("./proxy-model.js").PoolChange & {time: number}) => boolean} */
+function outdates({ time, node, kind }, change) {
+  if (!FAULT_OR_REPAIR.test(kind)) return false;
+  // A shard's own start or stop is part of the change. A proxy's restart returns its ejected shards at the same instant.
+  return node === change.shard ? change.action === "added" && time > change.time : time >= change.time;
+}
+
+/** @type {(moment: Moment) => string} The latest change to a ring's shards or proxies, or "". */
 function ringChange(moment) {
   const { state, events, frames = [] } = moment;
   if (state.distribution === "random") return "";
@@ -171,9 +190,20 @@ function ringChange(moment) {
   // A verdict covers all that happened since the lab was last settled, so a shard's return must not hide a remapping.
   // A reload itself returns every ejected shard.
   const lastOpen = frames.findLastIndex((frame) => frame.state.result?.is_open);
-  const settledAt = frames.findLast((frame, at) => at < lastOpen && !frame.state.result?.is_open)?.time ?? changes.at(-1)?.time ?? 0;
+  const last = changes.at(-1);
+  const later = last && events.some((event) => outdates(event, last));
+  const settledAt = frames.findLast((frame, at) => at < lastOpen && !frame.state.result?.is_open)?.time ?? (later ? Infinity : last?.time ?? 0);
   const remapping = changes.findLast(({ action, time }) => action !== "returned" && time >= settledAt);
-  return joinSentences([...new Set([changes.at(-1), remapping])].map((change) => (change ? describeChange(change, moment) : "")));
+  const described = [...new Set([later ? undefined : last, remapping])].map((change) => (change ? describeChange(change, moment) : ""));
+  return joinSentences([later || !last ? proxyReturn(moment) : "", ...described]);
+}
+
+/** @type {(moment: Moment) => string} "" unless the latest fault or repair has brought a proxy back. */
+function proxyReturn({ state: { proxies }, events }) {
+  const latest = events.findLast(({ kind }) => FAULT_OR_REPAIR.test(kind));
+  const hadFailed = events.some(({ node, kind }) => node === latest?.node && /^(kill|stop|crash|pause)$/.test(kind));
+  const isBack = latest && hadFailed && /^(start|resume)$/.test(latest.kind) && proxies.some(({ name }) => name === latest.node);
+  return isBack ? tr("{proxy} is running again.", { proxy: latest.node }) : "";
 }
 
 /** @type {(state: State, situation: string) => Caption} */
@@ -356,7 +386,7 @@ const STACK = [
 function stackCaption(moment) {
   const { state, events } = moment;
   const holder = state.proxies.find(({ holds }) => holds)?.name;
-  const latest = events.findLast(({ kind }) => kind === "reload" || kind === "hold");
+  const latest = events.findLast(({ kind }) => kind === "reload" || kind === "hold" || FAULT_OR_REPAIR.test(kind));
   const isTakeover = latest?.kind === "hold" && latest.node === holder && latest !== events.find(({ kind }) => kind === "hold");
   return firstMatch(STACK, { ...moment, holder, change: latest && poolChange(latest), isTakeover });
 }
