@@ -31,7 +31,7 @@ def trial_timeline(report: LockReport) -> Timeline:
         seconds=seconds,
         lanes=lanes,
         legend={
-            "teal": tr("one holder"),
+            "teal": tr("believes it holds the lock"),
             "red": tr("several holders"),
             "amber": trc("timeline", "frozen"),
         },

@@ -31,7 +31,7 @@ export default {
     const size = drawingSize(picture, timeline);
     const totals = html("div", {});
     const sharedKey = outcomeKey("stale", tr("two holders"));
-    timeline.footer.append(outcomeKey("acknowledged", tr("one holder")), sharedKey, totals);
+    timeline.footer.append(outcomeKey("acknowledged", tr("believes it holds the lock")), sharedKey, totals);
     /** @type {Record<string, {label: string, tone: string}>} The timeline's marks, by the kind of event. */
     const styles = {
       freeze: { label: trc("lock mark", "freeze"), tone: "amber" },

@@ -96,7 +96,7 @@ function narrate(state, { events, meta }, now) {
     return {
       caption: latest?.kind === "heal" && !state.cuts.length
         ? tr("The network has healed, but there are two masters until the Sentinels demote the old one. Whatever {stale} accepts now is lost then.", { stale: stale.name })
-        : tr("There are two masters. The Sentinels report {master}, so whatever {stale} accepts now is lost once they can demote it.", { master, stale: stale.name }),
+        : tr("There are two masters. The Sentinels report {master}, so only the writes that it has will survive. Whatever {stale} accepts now will be lost.", { master, stale: stale.name }),
     };
   }
   if (state.nodes.some(({ name, role }) => name === master && role === "replica")) {

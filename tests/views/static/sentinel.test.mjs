@@ -36,7 +36,7 @@ const STAGES = [
   [{ votes_needed: { s1: 3 }, sentinels: { s1: { failover: "wait_start", o_down: true, quorum: 3 } } }, /needs 3 of 3/],
   [{ nodes: DEAD, sentinels: { s1: { failover: "select_slave" } } }, /^s1 leads the failover/],
   [{ nodes: { r2: { role: "master" } }, sentinels: { s1: { failover: "wait_promotion" } } }, /^s1 leads the failover/],
-  [{ master: "r1", nodes: { r1: { role: "master" } } }, /report r1, so whatever m accepts/],
+  [{ master: "r1", nodes: { r1: { role: "master" } } }, /report r1, so only the writes that it has will survive\. Whatever m accepts/],
   [{ nodes: { m: { role: "replica" } } }, /doesn't act as one/],
 ];
 for (const [changes, caption] of STAGES) test(`caption ${caption}`, async () => assert.match((await show(changes)).caption, caption));
