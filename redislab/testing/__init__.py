@@ -7,7 +7,7 @@ Begin with `fixtures.py`, whose faults are those of `redislab.deployment`. `sess
 test its lab, and keeps the URL for the whole run. `options.py` adds the command-line options and
 reports the seed of a failure, with the command from `reproduce.py`. `report.py` fails a test that
 proves nothing, through `verdict.py`. `early_start.py`, `variables.py` and `own_url.py` keep tests
-from a real server, with `kept_addresses.py`. `environment.py` stops a run in which no lab can start.
+from a real server, with `kept_addresses.py`. `environment.py` stops a run where no lab can start.
 `notebook.py` runs pytest on functions that were defined in cells, and `mistakes.py` helps exercises
 name a wrong line.
 
