@@ -109,7 +109,13 @@ def check_decode(decode: _Function) -> str:
         try:
             got = decode(text)
         except (ValueError, TypeError, LookupError, AttributeError) as error:
-            got = error
+            problem = tr(
+                "For {text}, the result should be {wanted}, but your function raised {error}.",
+                text=text,
+                wanted=wanted,
+                error=repr(error),
+            )
+            require(False, problem)
         require(
             got == wanted,
             tr(
@@ -139,6 +145,7 @@ def check_job(job: _Function, read_old: _Function, read_new: _Function) -> str:
                         "first, and think about which key is filled from which."
                     ),
                 )
+        _check_overtaken_readers(shop, job, old, new)
         shop.reset()
         shop.run(write)
         require(
@@ -156,6 +163,7 @@ def check_reader(read_new: _Function, read_old: _Function, update: _Function) ->
             _check_reader_alone(shop, read_new, read_old, number)
         _check_interrupted_reader(shop, read_new, read_old, update)
         _check_lease_and_ttl(shop, read_new, read_old)
+        _check_old_key_stays_empty(shop, read_new)
     return tr("The new prefix fills from the old one, and no update leaves it stale.")
 
 
@@ -169,30 +177,69 @@ def _check_job_alone(
     for before in ((old, new), (old,), (new,)):
         shop.reset(*before, *others)
         shop.run(partial(_call, job, number))
-        require(
-            not any(map(_has_no_order, shop.calls)),
-            tr(
-                "Name each key in a command of its own. In a Cluster, the keys may be on "
-                "different servers, and nothing else keeps their order."
-            ),
-        )
+        for call in shop.calls:
+            _require_one_named_key(call)
         require(
             dict(shop.db.execute("SELECT id, price FROM products")) == prices,
             tr("The job should add $5 to the price, and commit."),
         )
+        is_other_cached = shop.cache.exists("v1:price:1", "v2:price:1") == 2
+        is_fresh = old(shop.cache, shop.db) == new(shop.cache, shop.db) == prices[number]
         require(
-            shop.cache.exists("v1:price:1", "v2:price:1") == 2,
-            tr("The job also deleted another product's price."),
+            is_other_cached or is_fresh,
+            tr(
+                "The job was called for product {number}, but it deleted a key of product 1 "
+                "instead. Build the keys from its argument.",
+                number=number,
+            ),
         )
+        require(is_other_cached, tr("The job also deleted another product's price."))
         require(
-            old(shop.cache, shop.db) == new(shop.cache, shop.db) == prices[number],
+            is_fresh,
             tr("After the job, a worker still showed the old price. Which keys are in use?"),
         )
 
 
-def _has_no_order(call: Call) -> bool:
-    """Return whether a command, script or pipeline searches for keys or names several."""
-    return call[0] in ("KEYS", "SCAN") or len(set(_PRICE_KEY.findall(str(call)))) > 1
+def _require_one_named_key(call: Call) -> None:
+    """Reject a command, script or pipeline that searches for keys or names several."""
+    require(
+        call[0] not in ("KEYS", "SCAN"),
+        tr(
+            "{command} walks the whole cache, and in a Cluster, each server has only some of "
+            "the keys. You know both names, so delete the keys without a search.",
+            command=call[0],
+        ),
+    )
+    if call[0] == "PIPELINE":
+        for command in call[1:]:
+            _require_one_named_key(command)
+        problem = tr(
+            "In a Cluster, a pipeline doesn't keep the order of commands that go to different "
+            "servers. Wait for the reply to the first delete before you send the second."
+        )
+    else:
+        problem = tr(
+            "Name each key in a command of its own. In a Cluster, the keys may be on "
+            "different servers, and nothing else keeps their order."
+        )
+    require(len(set(_PRICE_KEY.findall(str(call)))) <= 1, problem)
+
+
+def _check_overtaken_readers(shop: _Shop, job: _Function, old: _Request, new: _Request) -> None:
+    """Require the new price after the whole job has run between two commands of a miss."""
+
+    def write(cache: Any, _db: Any) -> None:
+        job(cache, shop.own_db, 2)
+
+    for reader, before in ((old, ()), (new, ()), (new, (old,))):
+        for _ in shop.interruptions(reader, write, before=before):
+            require(
+                old(shop.cache, shop.db) == new(shop.cache, shop.db) == 35,
+                tr(
+                    "The job ran while a reader held a lease, and that reader then stored the "
+                    "old price. Delete each key whatever it holds, because that cancels the lease."
+                ),
+            )
 
 
 def _check_reader_alone(shop: _Shop, read_new: _Function, read_old: _Function, number: int) -> None:
@@ -276,6 +323,32 @@ def _check_lease_and_ttl(shop: _Shop, read_new: _Function, read_old: _Function) 
             "The old key had 100 s left, but its copy got {ttl} s, so the keys that are copied "
             "during a deploy would expire together.",
             ttl=ttl,
+        ),
+    )
+    shop.reset(old)
+    shop.cache.expire("v2:price:2", 3)  # less than a lease lasts
+    shop.run(new)
+    ttl = shop.cache.ttl("v3:price:2")
+    require(
+        ttl <= 4,
+        tr(
+            "The old key had 3 s left, but its copy got {ttl} s. Take the TTL from the old key, "
+            "because the new one holds only your lease at that point.",
+            ttl=ttl,
+        ),
+    )
+
+
+def _check_old_key_stays_empty(shop: _Shop, read_new: _Function) -> None:
+    """Require that a read on a cold cache fills only the new key."""
+    shop.reset()
+    shop.run(partial(_call, read_new, 2))
+    require(
+        not shop.cache.exists("v2:price:2"),
+        tr(
+            "On a cold cache, it filled the v2 key too. Then the v2 keys never run out, and "
+            "the release that stops deleting them leaves stale prices to copy. Read the old key "
+            "with a plain GET."
         ),
     )
 

@@ -1,5 +1,6 @@
 """The checkers and figures of lesson 7.12, Invalidating Pages."""
 
+import inspect
 import re
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -11,7 +12,7 @@ from redislab.caching.interception import Call, intercept_calls
 from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons.caching.new_process import new_process
-from redislab.lessons.caching.shop import open_shop, record_queries
+from redislab.lessons.caching.shop import PRODUCTS, open_shop, record_queries
 from redislab.views import Bar, Figure, Outcome, Slider, Table, exercise, expect, require
 from redislab.views.lessons.cached_pages import CachedPagesView
 
@@ -167,6 +168,8 @@ def check_comparison(comparison_page: Callable[..., Any]) -> str:
         trial.check_misses_and_hits()
         trial.check_updates()
         trial.check_overtaking()
+        trial.check_expiry()
+        trial.check_new_rate()
     return tr("The page is cached, and a change in either category invalidates it.")
 
 
@@ -176,6 +179,7 @@ def check_sale(start_sale: Callable[..., Any]) -> str:
     with SingleLab() as lab:
         for minimum in (25, 40, 50, 500):
             _SaleTrial(lab, start_sale).run(minimum)
+        _check_other_writer(lab, start_sale)
     return tr("Every category that changed got a new version after the commit, and no other did.")
 
 
@@ -184,6 +188,7 @@ class _ComparisonTrial:
 
     def __init__(self, lab: SingleLab, comparison_page: Callable[..., Any]) -> None:
         self._function, self._db, self._prices = comparison_page, open_shop(), count(101)
+        self._lab, self._rates = lab, dict(_RATES)
         self._cache: Any = lab.client(decode_responses=True)
         self._admin: Any = lab.client(decode_responses=True)
         with self._db:  # a third category, which a key must not confuse with the kitchen
@@ -245,6 +250,40 @@ class _ComparisonTrial:
                 )
                 self._require_fresh(request, problem)
 
+    def check_expiry(self) -> None:
+        """Require that a hit leaves a page's TTL alone. Renewing a version's does no harm."""
+        request = ("kitchen", "office", "USD")
+        self._admin.flushall()
+        self._read(request)
+        self._lab.run_for(1)
+        pages = [key for key in self._admin.scan_iter() if not key.startswith("version:")]
+        left = {key: self._admin.pttl(key) for key in pages}
+        self._read(request)
+        require(
+            all(self._admin.pttl(key) <= left[key] for key in pages),
+            tr(
+                "A hit renewed the page's TTL. After a lost DEL, a popular page would stay stale "
+                "for as long as people read it. Set the TTL only when you store the page."
+            ),
+        )
+
+    def check_new_rate(self) -> None:
+        """Require a fresh page after a change to the notebook's `RATES`, which is then undone."""
+        rates = getattr(inspect.unwrap(self._function), "__globals__", {}).get("RATES")
+        if not isinstance(rates, dict):
+            return
+        request, old = ("kitchen", "office", "EUR"), rates["EUR"]
+        self._read(request)
+        rates["EUR"] = self._rates["EUR"] = 0.5
+        try:
+            problem = tr(
+                "The exchange rate changed, and the page stayed stale. A key must name "
+                "everything that its page depends on."
+            )
+            self._require_fresh(request, problem)
+        finally:
+            rates["EUR"] = self._rates["EUR"] = old
+
     def _change_at_step(
         self,
         change: tuple[int, str],
@@ -270,7 +309,8 @@ class _ComparisonTrial:
         *categories, currency = request
         sql = "SELECT name, price FROM products WHERE category IN (?, ?)"
         rows = self._db.execute(sql, categories)
-        return sorted(f"{name} {price * _RATES[currency]:.2f} {currency}" for name, price in rows)
+        rate = self._rates[currency]
+        return sorted(f"{name} {price * rate:.2f} {currency}" for name, price in rows)
 
     def _require_fresh(self, request: _Comparison, problem: str) -> str:
         page = self._read(request)
@@ -297,6 +337,28 @@ def _explain(request: _Comparison, page: str, problem: str) -> str:
         page=page,
     )
     return join_sentences([result, problem])
+
+
+def _check_other_writer(lab: SingleLab, start_sale: Callable[..., Any]) -> None:
+    """Add $100 to every price at a sale's first command outside a transaction, and require it."""
+    cache, db, steps = lab.client(decode_responses=True), open_shop(), count()
+
+    def raise_prices(_: Call, send: Callable[[], object]) -> object:
+        if not db.in_transaction and next(steps) == 0:
+            with db:
+                db.execute("UPDATE products SET price = price + 100")
+        return send()
+
+    with intercept_calls(cache, raise_prices):
+        start_sale(cache, db, 25)
+    prices = dict(db.execute("SELECT id, price FROM products"))
+    require(
+        next(steps) == 0 or all(prices[number] >= price + 95 for number, *_, price in PRODUCTS),
+        tr(
+            "Another writer changed a price after your SELECT, and the sale overwrote that "
+            "update. Let the UPDATE compute the new price, or lock the rows first."
+        ),
+    )
 
 
 class _SaleTrial:

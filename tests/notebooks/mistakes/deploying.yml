@@ -8,7 +8,7 @@
       def attempt(text):
           return int(text) if text.isdigit() else json.loads(text)["amount"]
       check_decode(attempt)
-    says: should be None, but it was KeyError
+    says: should be None, but your function raised KeyError
   - code: |
       def attempt(text):
           return int(text) if text.isdigit() else json.loads(text).get("amount")
@@ -35,7 +35,7 @@
               return value["amount"]
           return value if isinstance(value, int) else None
       check_decode(attempt)
-    says: should be None, but it was KeyError
+    says: should be None, but your function raised KeyError
   - code: |
       def attempt(text):
           try:
@@ -147,7 +147,7 @@
           old, new = f"v1:price:{product}", f"v2:price:{product}"
           cache.pipeline().delete(old).delete(new).execute()
       check_job(attempt, read_v1, read_v2_warm)
-    says: In a Cluster
+    says: In a Cluster, a pipeline
   - code: |
       def attempt(cache, db, product):
           with db:
@@ -175,6 +175,39 @@
                   pipe.delete(key).execute()
       check_job(attempt, read_v1, read_v2_warm)
     right: true
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.execute("UPDATE products SET price = price + 5 WHERE id = ?", [product])
+          for key in (f"v1:price:{product}", f"v2:price:{product}"):
+              if is_value(cache.get(key)):
+                  cache.delete(key)
+      check_job(attempt, read_v1, read_v2_warm)
+    says: cancels the lease
+    misjudged: true
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.execute("UPDATE products SET price = price + 5 WHERE id = ?", [product])
+          for key in sorted(cache.keys(f"v*:price:{product}")):
+              cache.delete(key)
+      check_job(attempt, read_v1, read_v2_warm)
+    says: KEYS walks the whole cache
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.execute("UPDATE products SET price = price + 5 WHERE id = ?", [product])
+          cache.delete("v1:price:1")
+          cache.delete("v2:price:1")
+      check_job(attempt, read_v1, read_v2_warm)
+    says: a key of product 1 instead
+  - code: |
+      def attempt(cache, db, product):
+          with db:
+              db.execute("UPDATE products SET price = price + 5 WHERE id = ?", [product])
+          cache.pipeline(transaction=False).delete(f"v1:price:{product}", f"v2:price:{product}").execute()
+      check_job(attempt, read_v1, read_v2_warm)
+    says: a command of its own
 3:
   - code: |
       def attempt(cache, db, product):
@@ -237,7 +270,19 @@
           text = cached(cache, f"v3:price:{product}", load, expires_with=f"v2:price:{product}")
           return json.loads(text)["cents"] // 100
       check_reader(attempt, read_v2, update)
-    right: true
+    says: filled the v2 key too
+    misjudged: true
+  - code: |
+      def attempt(cache, db, product):
+          old_key, key = price_key("v2", product), price_key("v3", product)
+          def load():
+              old = cache.get(old_key)
+              price = json.loads(old)["amount"] if is_value(old) else query(db, product)
+              return json.dumps({"cents": price * 100})
+          return json.loads(cached(cache, key, load, expires_with=key))["cents"] / 100
+      check_reader(attempt, read_v2, update)
+    says: Take the TTL from the old key
+    misjudged: true
   - code: |
       def attempt(cache, db, product):
           old, new = f"v2:price:{product}", f"v3:price:{product}"

@@ -190,7 +190,7 @@
   - code: |
       def comparison_page(cache, db, first, second, currency):
           a, b = current_version(cache, first), current_version(cache, second)
-          key = f"compare:{a}:{b}:{currency}"
+          key = f"compare:{a}:{b}:{currency}:{RATES[currency]}"
           if page := cache.get(key):
               return page
           with db:
@@ -202,13 +202,37 @@
   - code: |
       def comparison_page(cache, db, first, second, currency):
           a, b = current_version(cache, first), current_version(cache, second)
-          key = f"compare:{a}:{b}:{currency}"
+          key = f"compare:{a}:{b}:{currency}:{RATES[currency]}"
           if not (halves := cache.hgetall(key)):
               halves = {each: render(db, each, currency) for each in (first, second)}
               cache.pipeline().hset(key, mapping=halves).expire(key, 60).execute()
           return halves[first], halves[second]
       check_comparison(comparison_page)
     right: true
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}"
+          page = cache.get(key)
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, currency)
+              cache.set(key, page, ex=300)
+          return page
+      check_comparison(comparison_page)
+    says: The exchange rate changed
+    misjudged: true
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          a, b = current_version(cache, first), current_version(cache, second)
+          key = f"compare:{a}:{b}:{currency}:{RATES[currency]}"
+          page = cache.getex(key, ex=300)
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, currency)
+              cache.set(key, page, ex=300)
+          return page
+      check_comparison(comparison_page)
+    says: A hit renewed
+    misjudged: true
 3:
   - code: |
       def start_sale(cache, db, minimum):
@@ -302,3 +326,11 @@
               pipe.execute()
       check_sale(start_sale)
     right: true
+  - code: |
+      def start_sale(cache, db, minimum):
+          rows = db.execute("SELECT id, price FROM products WHERE price >= ?", [minimum]).fetchall()
+          for product_id, price in rows:
+              set_price(cache, db, product_id, price - 5)
+      check_sale(start_sale)
+    says: overwrote that update
+    misjudged: true
