@@ -29,8 +29,14 @@ def test_a_shard_that_dies_during_maintenance_survives_if_the_stale_server_start
     with stack.client(33) as sentinel:
         until(lambda: sentinel.sentinel_master(SHARD)["is_sdown"])
     stack.start(first)
-    listed = f"is the master of {SHARD}"
-    until(lambda: listed in operator.status().output or time.sleep(4), seconds=180)
+
+    def is_listed():
+        return f"is the master of {SHARD}" in operator.status().output
+
+    if not is_listed():
+        # A promotion can take over a minute, and each check starts about a hundred processes.
+        until(lambda: operator.master(SHARD) == first, "no failover", seconds=180)
+        until(lambda: is_listed() or time.sleep(4), seconds=60)
     stack.start(*{27, 24, MASTER} - {first})
     operator.finish()
     assert operator.master(SHARD) == first
