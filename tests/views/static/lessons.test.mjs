@@ -74,7 +74,7 @@ test("the table of cache sizes shows miss ratios as percentages", async () => {
 
 test("a prediction is right within its tolerance, on both sides", async () => {
   const said = async (/** @type {unknown} */ guess, meta = {}) =>
-    (await draw("check", { frames: framesOf({}), meta: { choices: [], answer: 100, tolerance: 0.25, guess, ...meta } })).texts[0];
+    (await draw("check", { frames: framesOf({}), meta: { choices: [], answer: 100, shown: "100", tolerance: 0.25, guess, ...meta } })).texts[0];
   assert.deepEqual(await Promise.all([74, 75, 125, 126].map((guess) => said(guess))), ["not quite", "right", "right", "not quite"]);
   assert.deepEqual([await said(0, { answer: 0 }), await said("a", { choices: ["a", "b"], answer: "b" })], ["right", "not quite"]);
 });
