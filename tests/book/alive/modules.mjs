@@ -1,6 +1,6 @@
 // Imports the scripts of book/alive, which the website's build would bundle with their npm packages.
 
-import { register } from "node:module";
+import { registerHooks } from "node:module";
 import { setImmediate } from "node:timers/promises";
 
 export const ALIVE = new URL("../../../book/alive/", import.meta.url);
@@ -16,9 +16,12 @@ export const fresh = (name) => import(new URL(`${name}?${copies += 1}`, ALIVE).h
 
 /** Lets the modules that are imported from now on find their npm packages. */
 export function findPackages() {
-  const hook = `export const resolve = (name, context, next) => next(name,
-    /^[@a-z][^:]*$/.test(name) && !context.parentURL.includes("node_modules") ? { ...context, parentURL: ${JSON.stringify(PACKAGES)} } : context);`;
-  register(`data:text/javascript,${encodeURIComponent(hook)}`);
+  registerHooks({
+    resolve(name, context, next) {
+      const isOurImport = /^[@a-z][^:]*$/.test(name) && !context.parentURL?.includes("node_modules");
+      return next(name, isOurImport ? { ...context, parentURL: PACKAGES.href } : context);
+    },
+  });
 }
 
 /** Lets everything happen that waits only for other promises. */
