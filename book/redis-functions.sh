@@ -1,11 +1,9 @@
 # shellcheck shell=bash
 # The Bash functions of redislab's deployment guide and runbooks.
-# Install this file as /etc/redis-functions.sh, and load it with `source`. It changes nothing.
-# Each `# ----` line begins the functions of one job or one kind of deployment.
-# A `# Destroys:` line marks a function that deletes or overwrites data.
+# Install this file as /etc/redis-functions.sh, and load it with `source`, which changes nothing.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=2.1.0.dev0+1a9f504c
+export REDIS_FUNCTIONS_VERSION=2.1.0.dev0+5be0be6c
 
 # ---- Reach a node ----
 
@@ -123,6 +121,7 @@ After=network-online.target nftables.service
 [Service]
 User=redis
 ExecStartPre=+$(command -v nft) -f /etc/redis-firewall.nft
+$([ "${2-}" ] || echo "ExecStartPre=/bin/bash /etc/redis-functions.sh --before-start /etc/redis/$1.conf")
 ExecStart=$(command -v "$SERVER") /etc/redis/$1.conf ${2-}
 UMask=077
 LimitNOFILE=65535
@@ -998,7 +997,14 @@ local function digest(key, kind)
   if kind == 'string' then return sha(call('GET', key)) end
   if kind == 'list' then return sha(cjson.encode(call('LRANGE', key, 0, -1))) end
   if kind == 'set' then return unordered(call('SMEMBERS', key), 1) end
-  if kind == 'hash' then return unordered(call('HGETALL', key), 2) end
+  if kind == 'hash' then
+    local items = call('HGETALL', key)
+    for i = 1, #items, 2 do
+      local ttl = redis.pcall('HPTTL', key, 'FIELDS', 1, items[i])[1]
+      if not ttl then break elseif ttl >= 0 then items[i] = items[i] .. ',ttl' end
+    end
+    return unordered(items, 2)
+  end
   if kind == 'zset' then
     local items = call('ZRANGE', key, 0, -1, 'WITHSCORES')
     for i = 2, #items, 2 do items[i] = string.format('%.17g', tonumber(items[i]) + 0) end
@@ -1311,9 +1317,6 @@ master_is_up() {
   local CLI_LIMIT=5 node
   node=$(master) && sentinels_name "$node" && is_master "$node"
 }
-
-# master_accepts_writes: the Sentinels agree on a master, and a write to it succeeds.
-master_accepts_writes() { master_is_up && accepts_writes "$(master)"; }
 
 # require_other_master NODE: refuse unless another server is the working master.
 require_other_master() {
@@ -1775,7 +1778,7 @@ empty_node() {
   fi
   echo "Emptying $node, which $held, because $reason."
   systemctl stop "redis-${node##*:}" && mkdir -p "$data" && old=$(mktemp -d "/var/lib/redis/old-$(date +%F-%H%M%S)-XXXX") &&
-    mv "$data" "$old" && install -d -m 750 -o redis -g redis "$data" &&
+    mv "$data" "$old" && install -d -m 750 -o redis -g redis "$data" && rm -f "/etc/redis/${node##*:}.conf.started" &&
     echo "$node is stopped and empty. To undo that before it starts: mv -T $old/${node##*:} $data"
 }
 
@@ -2595,3 +2598,39 @@ accepts_login() {
   # A user with nopass takes any password, but AUTH without a user's name is then an error.
   if [[ $rules = *' nopass '* ]]; then [[ $1 || -z $2 ]]; else [[ $2 && $rules = *" #$2 "* ]]; fi
 }
+
+# ---- Before a server starts ----
+# A service runs this, as the user redis: bash /etc/redis-functions.sh --before-start CONFIG
+if [[ ${BASH_SOURCE[0]-} = "$0" && ${1-} = --before-start ]]; then
+  set -eu
+  shopt -s nullglob
+  config=$2
+  data=$(config_value "$config" dir)
+  cd "$data" || refuse "$data is missing. See \"A crash\"." || exit
+  { read -r snapshot; read -r aof; read -r aof_folder; read -r _; } < <(data_names "$config")
+  if has_aof "$config"; then loaded=$aof_folder/$aof.manifest; else loaded=$snapshot aof=$snapshot; fi
+  if [[ ! -s $loaded && ! -e $aof ]] && ! config_value "$config" '(replica|slave)of' > /dev/null; then
+    # A Cluster node's role is lost with its folder, so each counts. Only a lone cache may restart empty.
+    lines=$(config_lines "$config")
+    if [[ -e $config.started && ($lines != *'save ""'* || $lines =~ (appendonly|cluster-enabled)\ yes|min-replicas-to-write\ [1-9]) ]]; then
+      refuse "$data has lost its data, and replicas would copy an empty master. See \"A crash\"." \
+        "To start empty anyway, delete $config.started." || exit
+    fi
+    ! has_aof "$config" || touch "$aof"   # so that a failed first start can be repeated
+  fi
+  touch "$config.started" && sync "${config%/*}"
+  [[ -s $snapshot || -s $aof || -d $aof_folder ]] || exit 0
+
+  # A sync replaces files without changing them, so hard links keep the data.
+  copies=(kept/2*Z) new=kept/$(date -u +%FT%T.%3NZ) hours=9999
+  ((${#copies[@]} == 0)) || hours=$((($(date +%s) - $(date -d "${copies[-1]#*/}" +%s)) / 3600))
+  rm -rf kept/new && mkdir -p kept/new
+  for file in "$snapshot" "$aof" "$aof_folder"; do [[ ! -e $file || -e kept/new/$file ]] || cp -al "$file" kept/new; done
+  echo "$hours" > kept/new/hours-since-last-start
+  mv -T kept/new "$new"
+  find "$new" kept -maxdepth 1 -type d -exec sync . {} +
+  # A crash loop expires nothing. The two oldest copies stay, and the two that ended the longest quiet, or else the earlier.
+  ((hours < 24)) || find kept -maxdepth 1 -name '2*Z' -mtime +6 -exec rm -r {} +
+  for copy in "${copies[@]}"; do [ ! -d "$copy" ] || echo "$(cat "$copy/hours-since-last-start") $copy"; done |
+    tail -n +3 | sort -k1,1nr -k2 | awk 'NR > 2 { print $NF }' | xargs -r rm -r
+fi

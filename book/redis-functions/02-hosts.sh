@@ -38,6 +38,7 @@ After=network-online.target nftables.service
 [Service]
 User=redis
 ExecStartPre=+$(command -v nft) -f /etc/redis-firewall.nft
+$([ "${2-}" ] || echo "ExecStartPre=/bin/bash /etc/redis-functions.sh --before-start /etc/redis/$1.conf")
 ExecStart=$(command -v "$SERVER") /etc/redis/$1.conf ${2-}
 UMask=077
 LimitNOFILE=65535

@@ -203,7 +203,14 @@ local function digest(key, kind)
   if kind == 'string' then return sha(call('GET', key)) end
   if kind == 'list' then return sha(cjson.encode(call('LRANGE', key, 0, -1))) end
   if kind == 'set' then return unordered(call('SMEMBERS', key), 1) end
-  if kind == 'hash' then return unordered(call('HGETALL', key), 2) end
+  if kind == 'hash' then
+    local items = call('HGETALL', key)
+    for i = 1, #items, 2 do
+      local ttl = redis.pcall('HPTTL', key, 'FIELDS', 1, items[i])[1]
+      if not ttl then break elseif ttl >= 0 then items[i] = items[i] .. ',ttl' end
+    end
+    return unordered(items, 2)
+  end
   if kind == 'zset' then
     local items = call('ZRANGE', key, 0, -1, 'WITHSCORES')
     for i = 2, #items, 2 do items[i] = string.format('%.17g', tonumber(items[i]) + 0) end

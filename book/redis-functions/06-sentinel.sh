@@ -141,9 +141,6 @@ master_is_up() {
   node=$(master) && sentinels_name "$node" && is_master "$node"
 }
 
-# master_accepts_writes: the Sentinels agree on a master, and a write to it succeeds.
-master_accepts_writes() { master_is_up && accepts_writes "$(master)"; }
-
 # require_other_master NODE: refuse unless another server is the working master.
 require_other_master() {
   { [ "$(master)" != "${1:?}" ] && master_is_up; } ||

@@ -77,7 +77,7 @@ empty_node() {
   fi
   echo "Emptying $node, which $held, because $reason."
   systemctl stop "redis-${node##*:}" && mkdir -p "$data" && old=$(mktemp -d "/var/lib/redis/old-$(date +%F-%H%M%S)-XXXX") &&
-    mv "$data" "$old" && install -d -m 750 -o redis -g redis "$data" &&
+    mv "$data" "$old" && install -d -m 750 -o redis -g redis "$data" && rm -f "/etc/redis/${node##*:}.conf.started" &&
     echo "$node is stopped and empty. To undo that before it starts: mv -T $old/${node##*:} $data"
 }
 

@@ -22,9 +22,7 @@ LINES_MAX = 400
 _HEADER = """\
 # shellcheck shell=bash
 # The Bash functions of redislab's deployment guide and runbooks.
-# Install this file as /etc/redis-functions.sh, and load it with `source`. It changes nothing.
-# Each `# ----` line begins the functions of one job or one kind of deployment.
-# A `# Destroys:` line marks a function that deletes or overwrites data.
+# Install this file as /etc/redis-functions.sh, and load it with `source`, which changes nothing.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
 export REDIS_FUNCTIONS_VERSION={version}

@@ -27,8 +27,13 @@ start() {
   if main_pid "$1" >/dev/null; then return; fi
   sh -c "$(setting ExecStartPre=+)"
   user=$(setting User=) command=$(setting ExecStart=) # now, because a reload may come next
-  setsid setpriv --reuid "$user" --regid "$(id -g "$user")" \
-    --clear-groups sh -c "exec $command" </dev/null &>>/var/log/services.log &
+  local as_user=(setpriv --reuid "$user" --regid "$(id -g "$user")" --clear-groups)
+  if ! "${as_user[@]}" sh -c "$(setting ExecStartPre= | sed /^+/d)" &>>/var/log/services.log; then
+    echo "Job for $1.service failed." >&2
+    [ "$is_boot" ] # a boot goes on without the unit
+    return
+  fi
+  setsid "${as_user[@]}" sh -c "exec $command" </dev/null &>>/var/log/services.log &
   echo $! >"/run/$1.pid"
 }
 
@@ -38,7 +43,7 @@ stop() {
   while main_pid "$1" >/dev/null; do sleep 0.1; done
 }
 
-action=$1
+action=$1 is_boot=''
 shift
 if [ "${1-}" = --now ]; then
   action+=" $1"
@@ -46,7 +51,7 @@ if [ "${1-}" = --now ]; then
 fi
 case $action in daemon-reload | enable* | disable*) reload ;; esac
 if [ "$action" = default ]; then
-  action=start
+  action=start is_boot=yes
   set -- "$UNITS"/multi-user.target.wants/*
 fi
 if [[ ${1-} = *[?*]* ]]; then # a pattern names the loaded units that match it

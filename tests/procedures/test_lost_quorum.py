@@ -29,6 +29,7 @@ BEFORE = named("kept", "old") | named("overwritten", "old")
 OVERWRITTEN = named("overwritten", "new")
 MISSED = named("missed", "new") | OVERWRITTEN
 AFTER = named("after", "new")
+WAIT_FOR_WRITES = "wait_until master_is_up && wait_until accepts_writes $(master)"
 
 
 def quoted(words):
@@ -83,6 +84,7 @@ class Drill:
         for port in self.ports:
             folder = f"/var/lib/redis/{port}"
             host.run(f"mv {folder} {folder}.old; install -d -m 750 -o redis -g redis {folder}")
+        host.run(f"rm {quoted('/etc/redis/*.started')}")
         self.edit_files(host)
         self.operator.power_off(host)
         masked.rename(enabled)
@@ -122,7 +124,7 @@ class SentinelDrill(Drill):
     ports = (6379,)
 
     def wait_for_failover(self):
-        self.step(self.missing[0], "wait_until master_accepts_writes")
+        self.step(self.missing[0], WAIT_FOR_WRITES)
         return "$(master)"
 
     def point_sentinel(self, host):
@@ -140,7 +142,7 @@ class SentinelDrill(Drill):
         self.send("REPLICAOF NO ONE", "CONFIG SET min-replicas-to-write 0", "CONFIG REWRITE")
         self.point_sentinel(self.survivor)
         self.survivor.run("systemctl start redis-26379")
-        self.step(self.survivor, "wait_until master_accepts_writes")
+        self.step(self.survivor, WAIT_FOR_WRITES)
         # "A crash" would start a missing host, which then wipes the survivor.
         for check in ("check_sentinel", "triage"):
             report = self.step(self.survivor, f"! {check}")
