@@ -19,6 +19,7 @@ lesson, unless an earlier one gets the same feedback. In CI, papermill checks ev
 (`test_runs.py`), so they are repeated here only in the exhaustive tier.
 """
 
+import gc
 from itertools import count
 from pathlib import Path
 
@@ -37,7 +38,7 @@ MISTAKES_FOLDER = Path(__file__).parent / "mistakes"
 # These checkers simulate minutes of traffic.
 SLOW_LESSONS = {"cache-aside", "stampede", "on-call", "test-your-code"}
 # The cells before these exercises simulate for seconds, and leave nothing that an answer changes.
-SHARED_SETUP_LESSONS = {"stampede", "test-your-code"}
+SHARED_SETUP_LESSONS = {"cache-aside", "stampede", "test-your-code"}
 EXERCISES = [
     pytest.param(
         *(lesson, number, is_sweep),
@@ -108,8 +109,16 @@ class Page:
         return feedback
 
 
+@pytest.fixture
+def short_collections():
+    """Chapter 7's checkers collect garbage after each wrong answer. Spare them what came before."""
+    gc.collect()
+    gc.freeze()
+
+
 @pytest.mark.end_to_end
 @pytest.mark.timeout(600)
+@pytest.mark.usefixtures("short_collections")
 @pytest.mark.parametrize(("lesson", "number", "is_sweep"), EXERCISES)
 def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_sweep, monkeypatch):
     monkeypatch.chdir(lesson.path.parent)
