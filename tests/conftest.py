@@ -43,9 +43,9 @@ def pytest_configure(config: pytest.Config) -> None:
         signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
-@pytest.hookimpl(tryfirst=True)
+@pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Scale the timeouts."""
+    """Scale the timeouts of the tests that are selected."""
     for item in items:
         mark = item.get_closest_marker("timeout")
         seconds = mark.args[0] if mark else config.getoption("timeout") or config.getini("timeout")

@@ -158,9 +158,10 @@ def pytest_pycollect_makeitem(collector: pytest.Module, name: str, obj: object) 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if _selected_tier:
-        others = [item for item in items if tier_of(item) != _selected_tier]
+        selected, others = [], []
+        for item in items:
+            (selected if tier_of(item) == _selected_tier else others).append(item)
         config.hook.pytest_deselected(items=others)
-        selected = [item for item in items if tier_of(item) == _selected_tier]
         place = {name: place for place, name in enumerate(LONGEST_FILES)}
         items[:] = sorted(selected, key=lambda item: place.get(item.path.name, len(place)))
 
