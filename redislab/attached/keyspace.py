@@ -199,8 +199,12 @@ def _confined_methods(base: Any, keyspace: Keyspace) -> dict[str, Callable[..., 
     def with_confined_pipelines(name: str) -> Callable[..., Any]:
         def method(self: Any, *arguments: Any, **options: Any) -> Any:
             module = getattr(base, name)(self, *arguments, **options)
-            make = module.pipeline
-            module.pipeline = lambda *args, **more: _confine_commands(make(*args, **more), keyspace)
+            kind = type(module)
+
+            def pipeline(self: Any, *arguments: Any, **options: Any) -> Any:
+                return _confine_commands(kind.pipeline(self, *arguments, **options), keyspace)
+
+            module.__class__ = type(kind.__name__, (kind,), {"pipeline": pipeline})
             return module
 
         return method

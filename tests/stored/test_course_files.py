@@ -45,8 +45,17 @@ def test_sheet_with_own_questions_is_unchanged_and_earns_its_points(tmp_path, mo
 def unpack(name):
     with tarfile.open(FILES / name) as archive:
         for each in filter(tarfile.TarInfo.isfile, archive):
-            Path(each.name).parent.mkdir(exist_ok=True)
+            Path(each.name).parent.mkdir(parents=True, exist_ok=True)
             Path(each.name).write_bytes(archive.extractfile(each).read())
+
+
+def test_store_gives_its_grades_without_the_original_files(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    unpack("course-2.tar.xz")
+    options = "--sheet week-5.ipynb --students class.csv --gradebook import.csv"
+    assert main(["sheets", "grade", *options.split()]) == 0
+    lines = Path("import.csv").read_text(encoding="utf-8-sig").splitlines()
+    assert lines[1:] == ["4711,王芳,7.5", "4712,李明,0"]
 
 
 def test_recorded_grade_lasts_until_its_own_notebook_is_seen(tmp_path, monkeypatch):

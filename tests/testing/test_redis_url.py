@@ -177,12 +177,10 @@ def test_a_users_own_redis_url_leaves_the_simulation_alone(project):
         def redis_url():
             return "mine"
 
-        def test_it(redis_url, redis_lab):
-            assert (redis_url, redis_lab.world) == ("mine", "sim")
+        def test_it(redis_url, request):
+            assert (redis_url, request.getfixturevalue("redis_lab").world) == ("mine", "sim")
     """)
-    project.runpytest(*PLUGIN, "-Walways::redislab.testing.NoEvidenceWarning").assert_outcomes(
-        passed=1, warnings=1
-    )
+    project.runpytest(*PLUGIN).assert_outcomes(passed=1)
 
 
 def test_asking_for_the_url_inside_a_simulation_names_the_fix(project):

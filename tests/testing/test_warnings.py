@@ -42,6 +42,10 @@ def test_a_failure_names_the_likely_cause(run, deployments):
     ("options", "passed"),
     [
         ("-Wignore", ["marked", "by_text", "judged"]),
+        (
+            "-Walways::redislab.testing.NoEvidenceWarning",
+            ["plain", "blanket", "silenced", "marked", "by_text", "judged"],
+        ),
         ("-pno:warnings --strict-markers", ["marked", "by_text", "judged"]),
         (
             "-Wignore::redislab.testing.NoEvidenceWarning",
