@@ -3,7 +3,7 @@
 # Install this file as /etc/redis-functions.sh, and load it with `source`, which changes nothing.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=2.1.0.dev0+5be0be6c
+export REDIS_FUNCTIONS_VERSION=2.1.0+5be0be6c
 
 # ---- Reach a node ----
 
