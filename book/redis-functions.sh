@@ -3,7 +3,7 @@
 # Install this file as /etc/redis-functions.sh, and load it with `source`, which changes nothing.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=2.1.0+5be0be6c
+export REDIS_FUNCTIONS_VERSION=2.1.0+b0dc6294
 
 # ---- Reach a node ----
 
@@ -2607,30 +2607,33 @@ if [[ ${BASH_SOURCE[0]-} = "$0" && ${1-} = --before-start ]]; then
   config=$2
   data=$(config_value "$config" dir)
   cd "$data" || refuse "$data is missing. See \"A crash\"." || exit
-  { read -r snapshot; read -r aof; read -r aof_folder; read -r _; } < <(data_names "$config")
+  { read -r snapshot; read -r aof; read -r aof_folder; read -r nodes; } < <(data_names "$config")
   if has_aof "$config"; then loaded=$aof_folder/$aof.manifest; else loaded=$snapshot aof=$snapshot; fi
   if [[ ! -s $loaded && ! -e $aof ]] && ! config_value "$config" '(replica|slave)of' > /dev/null; then
     # A Cluster node's role is lost with its folder, so each counts. Only a lone cache may restart empty.
     lines=$(config_lines "$config")
     if [[ -e $config.started && ($lines != *'save ""'* || $lines =~ (appendonly|cluster-enabled)\ yes|min-replicas-to-write\ [1-9]) ]]; then
-      refuse "$data has lost its data, and replicas would copy an empty master. See \"A crash\"." \
+      refuse "$data has lost its data, and replicas would copy an empty master. See \"A crash\", and look in $data/kept." \
         "To start empty anyway, delete $config.started." || exit
     fi
     ! has_aof "$config" || touch "$aof"   # so that a failed first start can be repeated
   fi
-  touch "$config.started" && sync "${config%/*}"
+  role=master was=$(cat "$config.started" 2> /dev/null || true)
+  if config_value "$config" '(replica|slave)of' > /dev/null || grep -qs myself,slave "$nodes"; then role=replica; fi
+  echo $role > "$config.started" && sync "${config%/*}"
   [[ -s $snapshot || -s $aof || -d $aof_folder ]] || exit 0
 
   # A sync replaces files without changing them, so hard links keep the data.
-  copies=(kept/2*Z) new=kept/$(date -u +%FT%T.%3NZ) hours=9999
-  ((${#copies[@]} == 0)) || hours=$((($(date +%s) - $(date -d "${copies[-1]#*/}" +%s)) / 3600))
+  copies=(kept/2*Z) new=kept/$(date -u +%FT%T.%3NZ) minutes=9999
+  ((${#copies[@]} == 0)) || minutes=$((($(date +%s) - $(date -d "${copies[-1]#*/}" +%s)) / 60))
   rm -rf kept/new && mkdir -p kept/new
   for file in "$snapshot" "$aof" "$aof_folder"; do [[ ! -e $file || -e kept/new/$file ]] || cp -al "$file" kept/new; done
-  echo "$hours" > kept/new/hours-since-last-start
+  [[ $role$was = replicareplica ]] || touch kept/new/was-master
+  ((minutes < 10)) || touch kept/new/ran-long
   mv -T kept/new "$new"
   find "$new" kept -maxdepth 1 -type d -exec sync . {} +
-  # A crash loop expires nothing. The two oldest copies stay, and the two that ended the longest quiet, or else the earlier.
-  ((hours < 24)) || find kept -maxdepth 1 -name '2*Z' -mtime +6 -exec rm -r {} +
-  for copy in "${copies[@]}"; do [ ! -d "$copy" ] || echo "$(cat "$copy/hours-since-last-start") $copy"; done |
-    tail -n +3 | sort -k1,1nr -k2 | awk 'NR > 2 { print $NF }' | xargs -r rm -r
+  # A crash loop expires nothing, and a replica's quick restarts get neither mark.
+  ((minutes < 24 * 60)) || find kept -maxdepth 1 -name '2*Z' -mtime +6 -exec rm -r {} +
+  marked=$(for mark in was-master ran-long; do printf '%s\n' kept/2*Z/$mark | tail -n 2; done)
+  for copy in "${copies[@]}"; do [[ $marked = *"$copy/"* ]] || rm -rf "$copy"; done
 fi

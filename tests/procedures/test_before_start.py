@@ -91,28 +91,34 @@ def test_a_snapshot_that_the_server_would_ignore_is_not_its_data(tmp_path):
     assert "has lost its data" in service.start().stderr
 
 
-def test_a_crash_loop_pushes_out_only_its_own_copies(tmp_path):
+@pytest.mark.parametrize("is_demoted_first", [False, True])
+@pytest.mark.parametrize("hours", [0, 20])
+def test_a_crash_loop_keeps_a_masters_last_copy(tmp_path, hours, is_demoted_first):
     service = Service(tmp_path, "")
     for number in range(5):
-        service.start_with(f"old {number}")
-        service.let_pass(days=30)
-    service.start_with("planned restart")
-    service.let_pass(minutes=10)
+        service.start_with(f"planned restart {number}")
+        service.let_pass(hours=0 if number == 4 else 22)
+    if is_demoted_first:
+        service = Service(tmp_path, "replicaof 10.0.0.1 6379")
     service.start_with("power cut")
-    for number in range(12):
-        service.let_pass(hours=20 if number > 5 else 0)
+    service = Service(tmp_path, "replicaof 10.0.0.1 6379")
+    for number in range(6):
+        service.let_pass(hours=hours)
         service.start_with(f"loop {number}")
-    assert len(service.kept()) == 5
-    assert service.kept()[:2] == ["planned restart", "power cut"]
-    assert service.kept()[-1] == "loop 11"
+    assert len(service.kept()) <= 5
+    assert "power cut" in service.kept()
+    assert service.kept()[-1] == "loop 5"
 
 
-def test_a_copy_between_two_crash_loops_stays(tmp_path):
-    service = Service(tmp_path, "")
+def test_a_replicas_copy_between_two_crash_loops_stays_for_a_week(tmp_path):
+    service = Service(tmp_path, "replicaof 10.0.0.1 6379")
     for text in [*["loop"] * 6, "power cut", *["loop"] * 6]:
-        service.let_pass(hours=5 if text == "power cut" else 0)
+        service.let_pass(minutes=15 if text == "power cut" else 2)
         service.start_with(text)
-    assert service.kept() == ["loop", "loop", "loop", "power cut", "loop"]
+    assert service.kept() == ["loop", "power cut", "loop"]
+    service.let_pass(days=8)
+    service.start_with("later")
+    assert service.kept() == ["later"]
 
 
 @pytest.mark.redis
