@@ -148,7 +148,7 @@ def check_replays_play_pause_change_speed_and_seek(reader):
             view,
         )
         play = reader.run("return arguments[0].querySelector('.rl-play')", view)
-        play.click()
+        click_once_settled(play)
         reader.run("window.shown = arguments[0]", view)
         if reader.run("return window.shown.hidden || window.shown.dataset.alive === 'starting'"):
             # A still picture has nothing to replay, so Play starts its lab.
@@ -159,9 +159,18 @@ def check_replays_play_pause_change_speed_and_seek(reader):
         reader.wait("return Number(window.shown.querySelector('.rl-slider').value) > 0")
         pausing = play.get_attribute("aria-label").startswith("Pause")
         if pausing:
-            play.click()
+            click_once_settled(play)
         reader.wait("return window.shown.querySelector('.rl-play').ariaLabel.startsWith('Play')")
     assert reader.browser_errors() == []
+
+
+def click_once_settled(button):
+    """Click a button, which moves while the picture above it changes its height."""
+    from selenium.common import ElementClickInterceptedException
+    from selenium.webdriver.support.wait import WebDriverWait
+
+    wait = WebDriverWait(button, 10, ignored_exceptions=[ElementClickInterceptedException])
+    wait.until(lambda each: each.click() is None)
 
 
 def check_outputs_that_reveal_a_prediction_are_covered_until_it_is_made(reader):
