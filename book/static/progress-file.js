@@ -226,7 +226,7 @@
   });
 
   /**
-   * Return where the two sides of a merge differed, which the reader has to be told.
+   * Return where the two sides of a merge differed, for the message to the reader.
    * @param {Progress} ours
    * @param {Progress} theirs
    * @param {Progress} merged

@@ -101,6 +101,16 @@ def needs_sockets(item: pytest.Item) -> bool:
     )
 
 
+def parametrize_marks(item: pytest.Item, name: str) -> list[pytest.Mark]:
+    """Return the marks with which a test gives values to this argument."""
+    found = []
+    for mark in item.iter_markers("parametrize"):
+        names = mark.args[0] if mark.args else mark.kwargs["argnames"]
+        if name in (names.replace(",", " ").split() if isinstance(names, str) else names):
+            found.append(mark)
+    return found
+
+
 def lab_arguments(item: pytest.Item) -> dict[str, Any]:
     """Return the lab's arguments from a test's markers, of which the closest wins.
 
@@ -193,10 +203,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     first, count = map(metafunc.config.getoption, ("redislab_seed", "redislab_seeds"))
     if count is None or SEED_FIXTURE not in metafunc.fixturenames:
         return
-    for marker in metafunc.definition.iter_markers("parametrize"):
-        names = marker.args[0] if marker.args else marker.kwargs["argnames"]
-        if SEED_FIXTURE in (names.replace(",", " ").split() if isinstance(names, str) else names):
-            return
+    if parametrize_marks(metafunc.definition, SEED_FIXTURE):
+        return
     seeds = range(first, first + count)
     metafunc.parametrize(SEED_FIXTURE, seeds, indirect=True, ids="seed{}".format)
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from redislab.testing import session
+from redislab.testing import options, session
 from redislab.testing.variables import ports_of
 
 _SHADOWED = (
@@ -67,9 +67,5 @@ def _require_lab(item: pytest.Function, request: pytest.FixtureRequest) -> None:
 
 def _is_parameter(item: pytest.Item) -> bool:
     """Return whether the test itself gives `redis_url` its values, as a test of settings may."""
-    for mark in item.iter_markers("parametrize"):
-        names = mark.args[0] if mark.args else mark.kwargs["argnames"]
-        names = names.replace(",", " ").split() if isinstance(names, str) else names
-        if "redis_url" in names and not mark.kwargs.get("indirect"):
-            return True
-    return False
+    marks = options.parametrize_marks(item, "redis_url")
+    return any(not mark.kwargs.get("indirect") for mark in marks)
