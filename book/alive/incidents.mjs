@@ -5,6 +5,7 @@ import { carryOnSwitch, forgetStoredRun, storedRun, storeRun } from "./carry.mjs
 import { openRun } from "./run.mjs";
 
 const { tr } = window.redislabI18n;
+const storage = window.redislabStorage;
 const SEEDS = 10_000; // as in views/lessons/incident.py
 const DISCARD = `${tr("This ends your current game.")}\n\n${tr("To keep it, cancel and press Copy link first.")}`;
 const RESOLVED = "resolved";
@@ -14,46 +15,26 @@ const EDITION = new URL(document.documentElement.dataset.content_root ?? "./", l
 // With the prefix of progress.js, all editions share this entry, and "Start the book over" removes it too.
 const WINS_KEY = `redislab:${new URL(window.redislabEdition.root, EDITION).pathname}:incidents-won`;
 
-/** @type {Record<string, string>} The best outcome of each incident. It lasts for this visit if storage is refused. */
-let wins = {};
-
-function loadWins() {
+/** @type {(text: string | null) => Record<string, string>} Return the best outcome of each incident. */
+function parseWins(text) {
   try {
-    wins = { ...JSON.parse(localStorage.getItem(WINS_KEY) ?? "{}") };
-  } catch { /* storage is refused, or the entry is not ours */ }
+    return { ...JSON.parse(text ?? "{}") };
+  } catch {
+    return {}; // the entry is not ours
+  }
 }
 
 /** @type {(name: string, outcome: string) => void} */
 function saveWin(name, outcome) {
-  loadWins(); // another tab may have won meanwhile
-  if (wins[name] !== RESOLVED) wins[name] = outcome;
-  try {
-    localStorage.setItem(WINS_KEY, JSON.stringify(wins));
-  } catch { /* storage is refused */ }
+  storage.update(WINS_KEY, (text) => {
+    const wins = parseWins(text);
+    if (wins[name] !== RESOLVED) wins[name] = outcome;
+    return JSON.stringify(wins);
+  });
 }
 
-// A game belongs to its tab, so that two tabs can't overwrite each other's.
-const gameKey = (/** @type {string} */ name) => `redislab-incident ${name}`;
-
-/** @type {(name: string) => string | null} The link to this tab's last game of an incident. */
-function savedGame(name) {
-  try {
-    return sessionStorage.getItem(gameKey(name));
-  } catch {
-    return null; // storage is refused
-  }
-}
-
-/** @type {(name: string, link: string | null) => boolean} Store or remove a game, and return whether that worked. */
-function saveGame(name, link) {
-  try {
-    if (link) sessionStorage.setItem(gameKey(name), link);
-    else sessionStorage.removeItem(gameKey(name));
-    return true;
-  } catch {
-    return false;
-  }
-}
+/** The key of the link to this tab's last game of an incident. @param {string} name */
+const gameKey = (name) => storage.GAME_PREFIX + name;
 
 /** @type {(name: string) => import("./run.mjs").Run} */
 function newGame(name) {
@@ -92,11 +73,12 @@ export function start(page) {
   let close = () => {};
   let isOn = false; // whether the current game has not ended
   let isUsed = false; // whether the reader has touched it
-  let isSaved = false;
+  let isStored = false; // whether storage.js has it, which asks before leaving if it isn't saved
   let requests = 0;
   let queue = Promise.resolve();
 
   function showList() {
+    const wins = parseWins(storage.get(WINS_KEY));
     for (const [name, link] of links) {
       link.ariaCurrent = name === chosen ? "true" : null;
       /** @type {Element} */ (link.lastElementChild).textContent = Object.hasOwn(MARKS, wins[name]) ? MARKS[wins[name]] : "";
@@ -106,7 +88,7 @@ export function start(page) {
   function closeGame() {
     close();
     close = () => {};
-    isOn = isUsed = isSaved = false;
+    isOn = isUsed = isStored = false;
   }
 
   const offer = Object.assign(document.createElement("div"), { className: "incident-offer" });
@@ -114,11 +96,11 @@ export function start(page) {
 
   /** Leave the current game for an incident, and ask first if that has a saved game. @param {string} name */
   function choose(name) {
-    if (page.dataset.state === "running") saveGame(chosen, null);
-    const [carried, link] = [storedRun(), savedGame(name)];
+    if (page.dataset.state === "running") storage.remove(gameKey(chosen));
+    const [carried, link] = [storedRun(), storage.get(gameKey(name))];
     if (carried || !link) return play(name, carried);
     select(name, "offer");
-    say(tr("Your last game of this incident is saved."));
+    say(tr("You can resume your last game of this incident."));
     /** @type {(textContent: string, className: string, onclick: () => void) => HTMLElement} */
     const button = (textContent, className, onclick) => Object.assign(document.createElement("button"), { type: "button", textContent, className, onclick });
     offer.replaceChildren(
@@ -146,7 +128,10 @@ export function start(page) {
   function play(name, earlier) {
     select(name, "loading");
     const request = requests;
-    const save = (/** @type {string | undefined} */ link) => { isSaved = link !== undefined && saveGame(name, link); };
+    const save = (/** @type {string | undefined} */ link) => {
+      isStored = link !== undefined;
+      if (link) storage.set(gameKey(name), link);
+    };
     /** @type {typeof say} */
     const report = (text, share) => { if (request === requests) say(text, share); };
     queue = queue.then(async () => {
@@ -189,7 +174,7 @@ export function start(page) {
   carryOnSwitch(game, storeRun, () => { isUsed = false; });
   addEventListener("click", (event) => {
     if (!leavesPage(event)) return;
-    if (isSaved || mayDiscard()) {
+    if (isStored || mayDiscard()) {
       isUsed = false; // or the browser would ask again
       return;
     }
@@ -211,11 +196,7 @@ export function start(page) {
   });
   find(".incident-list").addEventListener("pointerover", () => preparePython().catch(() => {}), { once: true });
   addEventListener("hashchange", followAddress);
-  addEventListener("storage", () => {
-    loadWins();
-    showList();
-  });
-  loadWins();
+  addEventListener("storage", showList);
   showList();
   followAddress();
 }

@@ -11,6 +11,7 @@ import { asSheet, identityOf } from "./sheet-file.mjs";
  * @property {number} savedAt In milliseconds since 1970.
  */
 
+const storage = window.redislabStorage;
 const root = new URL(window.redislabEdition.root, new URL(document.documentElement.dataset.content_root ?? "./", location.href));
 const PREFIX = `redislab-sheet:${root.pathname}:`;
 const OPEN = `redislab-open-sheet:${root.pathname}`;
@@ -19,7 +20,7 @@ const OPEN = `redislab-open-sheet:${root.pathname}`;
 export const keyOf = (work) => PREFIX + JSON.stringify(Object.values(identityOf(work.notebook)));
 
 /**
- * Return whether an entry was added beside another of the same sheet (progress-file.js).
+ * Return whether an entry was added beside another of the same sheet, from a progress file or another tab.
  * @param {string} key @param {Work} work
  */
 export const isSecondVersion = (key, work) => key.startsWith(`${keyOf(work)} `);
@@ -27,47 +28,35 @@ export const isSecondVersion = (key, work) => key.startsWith(`${keyOf(work)} `);
 /** @param {string} key @returns {Work | null} */
 export function load(key) {
   try {
-    const { name, notebook, savedAt } = JSON.parse(localStorage.getItem(key) ?? "");
+    const { name, notebook, savedAt } = JSON.parse(storage.get(key) ?? "");
     return { name: String(name), notebook: asSheet(notebook), savedAt: Number(savedAt) };
   } catch {
-    return null; // there is no such entry, or the browser refuses storage
+    return null; // there is no such entry, or it is not ours
   }
 }
 
-/** Return an entry as it is stored, to tell whether it has changed. @param {string} key */
-export function entryOf(key) {
-  try {
-    return localStorage.getItem(key);
-  } catch {
-    return undefined; // the browser refuses storage
-  }
-}
+/** Return an entry's text, to tell whether it has changed. @param {string} key */
+export const entryOf = (key) => storage.get(key);
 
-/** Return whether the work was saved. @param {string} key @param {Work} work */
+/** Return the key under which storage.js has put an entry aside, if it has. @param {string} key @param {string | null} entry */
+export const movedKey = (key, entry) => storage.keys(`${key} `).find((other) => storage.get(other) === entry);
+
+/** @param {string} key @param {Work} work */
 export function save(key, work) {
-  try {
-    localStorage.setItem(key, JSON.stringify({ ...work, savedAt: Date.now() }));
-    return true;
-  } catch {
-    return false;
-  }
+  storage.set(key, JSON.stringify({ ...work, savedAt: Date.now() }));
 }
 
 /** @param {string} key */
 export function remove(key) {
-  localStorage.removeItem(key);
+  storage.remove(key);
 }
 
-/** Return all saved sheets, the most recent first. @returns {{key: string, work: Work}[]} */
+/** Return all sheets, the most recent first. @returns {{key: string, work: Work}[]} */
 export function list() {
-  try {
-    return Object.keys(localStorage).filter((key) => key.startsWith(PREFIX)).flatMap((key) => {
-      const work = load(key);
-      return work ? [{ key, work }] : [];
-    }).sort((a, b) => b.work.savedAt - a.work.savedAt);
-  } catch {
-    return [];
-  }
+  return storage.keys(PREFIX).flatMap((key) => {
+    const work = load(key);
+    return work ? [{ key, work }] : [];
+  }).sort((a, b) => b.work.savedAt - a.work.savedAt);
 }
 
 /** Remember which sheet this tab shows, for after a reload. @param {string} key "" for none */

@@ -18,7 +18,6 @@ const { tr, trc, joinSentences } = window.redislabI18n;
 const TO_HAND_IN = tr("**To hand in,** press **Download**, and upload that file to your course. This page sends it nowhere.");
 const OTHER_LANGUAGE = tr("This sheet's questions stay in the language that it was made in. For a practice sheet in this page's language, close it and make a new one.");
 const SAVED = tr("Your answers are saved in this browser.");
-const NOT_SAVED = tr("This browser could not save your work. Download the notebook before you leave this page.");
 const STALE_OUTPUT = tr("Stale: code that this output depends on has changed. Run the cell again.");
 const STALE_VERDICT = tr("Stale: code that this answer depends on has changed. Check it again.");
 const STOPPED = tr("Stopped. Your answers are still here.");
@@ -50,15 +49,14 @@ function markStale({ element, role }, isStale) {
 
 export class SheetView {
   element = make("div", { className: "sheet" });
-  /** Whether there are edits that are neither saved nor downloaded. */
-  isAtRisk = false;
   #work;
   #identity;
   #runner;
   #save;
+  #downloaded;
   #status = make("span", { className: "sheet-status", role: "status" });
-  #savedNote = new Text(SAVED); // what the status says between jobs
-  #warning = make("p", { className: "sheet-warning", role: "alert" });
+  #savedNote = new Text(); // what the status says between jobs
+  #showWhetherSaved = () => { this.#savedNote.data = window.redislabStorage.isSaved() ? SAVED : ""; };
   #summary = make("div", { className: "sheet-summary", role: "status", tabIndex: -1 });
   #stop = button(tr("Stop"), () => this.#runner.stop());
   /** The job that is using Python. @type {Promise<void> | null} */
@@ -74,13 +72,16 @@ export class SheetView {
   /**
    * @param {import("./sheet-store.mjs").Work} work It is edited in place.
    * @param {import("./sheet-runner.mjs").Runner} runner
-   * @param {{save: () => boolean, close: () => void}} page `save` returns whether it worked.
+   * @param {{save: () => void, downloaded: () => void, close: () => void}} page
    */
-  constructor(work, runner, { save, close }) {
+  constructor(work, runner, { save, downloaded, close }) {
     this.#work = work;
     this.#identity = identityOf(work.notebook);
     this.#runner = runner;
     this.#save = save;
+    this.#downloaded = downloaded;
+    this.#showWhetherSaved();
+    document.addEventListener("redislab:saving", this.#showWhetherSaved);
     this.#stop.hidden = true;
     const name = make("strong", { className: "sheet-name" }, work.name);
     const badge = isPractice(this.#identity) ? [make("span", { className: "sheet-badge" }, trc("sheet", "Practice"))] : [];
@@ -89,7 +90,7 @@ export class SheetView {
       button(tr("Check all"), () => this.#checkAll()),
       button(tr("Download"), () => this.#download(), "sheet-primary"),
       button(tr("Close"), close));
-    this.element.append(make("div", { className: "sheet-toolbar" }, ...badge, name, actions, this.#status, this.#warning), this.#summary);
+    this.element.append(make("div", { className: "sheet-toolbar" }, ...badge, name, actions, this.#status), this.#summary);
     const about = work.notebook.metadata.redislab;
     if (about && (about.language ?? "en") !== window.redislabEdition.language) this.element.append(make("div", { className: "sheet-notice" }, OTHER_LANGUAGE));
     const roles = rolesOf(work.notebook);
@@ -101,11 +102,8 @@ export class SheetView {
     this.#loadPython();
   }
 
-  /** Save the work, and warn if that fails. */
   save() {
-    this.isAtRisk = !this.#save();
-    setText(this.#warning, this.isAtRisk ? NOT_SAVED : "");
-    if (this.isAtRisk) this.#savedNote.remove();
+    this.#save();
   }
 
   /**
@@ -131,6 +129,7 @@ export class SheetView {
 
   /** Stop what is running, and leave the page. */
   async dispose() {
+    document.removeEventListener("redislab:saving", this.#showWhetherSaved);
     this.element.remove();
     if (this.#job) this.#runner.stop();
     await this.#job;
@@ -369,7 +368,7 @@ export class SheetView {
       this.#job = null;
       this.#stop.hidden = true;
       this.#clearStatuses();
-      this.#status.replaceChildren(this.#warning.textContent ? "" : this.#savedNote);
+      this.#status.replaceChildren(this.#savedNote);
       report(this.#runner.isStopped ? STOPPED : result);
     });
   }
@@ -476,7 +475,7 @@ export class SheetView {
   #download() {
     const { notebook, name } = this.#work;
     download(notebook, name);
-    this.isAtRisk = false;
+    this.#downloaded();
     const isChecked = this.#summary.querySelector("li") && !this.#summary.querySelector(".sheet-unfinished");
     const advice = [
       tr("To hand it in, upload the file to your course."),

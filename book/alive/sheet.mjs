@@ -4,7 +4,7 @@
 import { button, make, setText } from "./sheet-dom.mjs";
 import { asSheet, download, FileError, readSheet, textOf } from "./sheet-file.mjs";
 import { Runner } from "./sheet-runner.mjs";
-import { entryOf, isSecondVersion, keyOf, list, load, openKey, remove, save, setOpenKey } from "./sheet-store.mjs";
+import { entryOf, isSecondVersion, keyOf, list, load, movedKey, openKey, remove, save, setOpenKey } from "./sheet-store.mjs";
 import { SheetView } from "./sheet-view.mjs";
 
 /** @typedef {import("./sheet-store.mjs").Work} Work */
@@ -12,6 +12,7 @@ import { SheetView } from "./sheet-view.mjs";
 /** @typedef {{sheetStyle: string, sheetTemplates: string}} About */
 
 const { tr, trc } = window.redislabI18n;
+const storage = window.redislabStorage;
 
 /**
  * Fill the page.
@@ -41,7 +42,7 @@ class SheetPage {
   #start = make("div", { className: "sheet-start" });
   #saved = make("div", { className: "sheet-saved" });
   #notice = make("div", { className: "sheet-notice", role: "alert", tabIndex: -1 });
-  /** The open sheet, and the stored entry that it last read or wrote. @type {{key: string, view: SheetView, entry?: string | null} | null} */
+  /** The open sheet, and the stored entry that it last read or wrote. @type {{key: string, work: Work, view: SheetView, entry: string | null} | null} */
   #current = null;
   /** Settles when the previous sheet's cells have stopped. @type {Promise<void> | undefined} */
   #closed;
@@ -62,9 +63,6 @@ class SheetPage {
         if (type === "drop") this.#openFiles([...event.dataTransfer.files]);
       }, true);
     }
-    addEventListener("beforeunload", (event) => {
-      if (this.#current?.view.isAtRisk) event.preventDefault();
-    });
     // A page that the browser has put to sleep misses the storage's events.
     for (const type of ["pageshow", "focus"]) addEventListener(type, () => this.#follow());
     addEventListener("storage", () => (this.#current ? this.#follow() : this.#listSaved()));
@@ -73,8 +71,12 @@ class SheetPage {
   /** Display what another tab has saved or removed. */
   #follow() {
     const current = this.#current;
-    // Answers that could not be saved exist only here. They stay, with the advice to download them.
-    if (!current || current.entry === entryOf(current.key) || current.view.isAtRisk) return;
+    if (!current || current.entry === entryOf(current.key)) return;
+    const moved = movedKey(current.key, current.entry);
+    if (moved) {
+      this.#continueAs(current, moved);
+      return;
+    }
     const work = load(current.key);
     if (!work) {
       this.#close();
@@ -83,13 +85,22 @@ class SheetPage {
     else this.open(work, current.key);
   }
 
-  /** Save the open sheet, unless that would replace what another tab has saved. @param {string} key @param {Work} work */
-  #save(key, work) {
+  /** Save the open sheet, but never over what another tab has saved. @param {Work} work */
+  #save(work) {
     const current = this.#current;
-    if (current?.key !== key || current.entry !== entryOf(current.key)) return false;
-    const isSaved = save(current.key, work);
+    if (current?.work !== work) return;
+    if (![null, current.entry].includes(entryOf(current.key))) {
+      this.#continueAs(current, movedKey(current.key, current.entry) ?? storage.freeKey(current.key));
+    }
+    save(current.key, work);
     current.entry = entryOf(current.key);
-    return isSaved;
+  }
+
+  /** Make the open sheet a version of its own, and leave the focus in its editor. @param {{key: string}} current @param {string} key */
+  #continueAs(current, key) {
+    current.key = key;
+    setOpenKey(key);
+    this.#notice.replaceChildren(make("p", {}, tr("Another tab has changed this sheet too, so “Your sheets” now lists both versions.")));
   }
 
   /** @param {Work} work @param {string} key */
@@ -100,22 +111,18 @@ class SheetPage {
       await this.#closed;
     } while (this.#current); // another file was opened meanwhile
     const close = () => {
-      if (!this.#mayClose()) return;
       this.#close();
       this.#start.querySelector("input")?.focus();
     };
-    const view = new SheetView(work, this.#runner, { save: () => this.#save(key, work), close });
-    this.#current = { key, view, entry };
+    const downloaded = () => storage.markDownloaded(this.#current?.key ?? key);
+    const view = new SheetView(work, this.#runner, { save: () => this.#save(work), downloaded, close });
+    this.#current = { key, work, view, entry };
     setOpenKey(key);
     this.#start.hidden = true;
     this.#place.append(view.element);
     view.element.querySelector(/** @type {"button"} */ ("button:not([hidden])"))?.focus({ preventScroll: true });
     this.#follow(); // another tab may have gone on meanwhile
     return view;
-  }
-
-  #mayClose() {
-    return !this.#current?.view.isAtRisk || confirm(tr("Your latest answers are neither saved nor downloaded. Close the sheet anyway?"));
   }
 
   #close() {
@@ -163,7 +170,6 @@ class SheetPage {
       this.#notify(failure.describe(file.name));
       return;
     }
-    if (!this.#mayClose()) return;
     // Some platforms append an ending of their own, and Jupyter would not open that file.
     const name = /\.ipynb$/i.test(file.name) ? file.name : `${file.name.replace(/(\.ipynb)?\.(txt|json)$/i, "")}.ipynb`;
     const work = { name, notebook, savedAt: 0 };
@@ -176,10 +182,10 @@ class SheetPage {
     }
     this.#close();
     this.#notify(
-      tr("This browser has other answers to this sheet than {file}. They were saved on {date}.", { file: file.name, date: dateOf(saved.savedAt) }),
-      button(tr("Keep the saved answers"), () => this.open(load(key) ?? saved, key), "sheet-primary"),
-      button(tr("Replace them with the file"), () => confirm(tr("Delete the saved answers, and open {file}?", { file: file.name })) && useFile()),
-      button(tr("Download the saved answers"), () => download(saved.notebook, saved.name)),
+      tr("This browser has other answers to this sheet than {file}. They were last changed on {date}.", { file: file.name, date: dateOf(saved.savedAt) }),
+      button(tr("Keep this browser's answers"), () => this.open(load(key) ?? saved, key), "sheet-primary"),
+      button(tr("Replace them with the file"), () => confirm(tr("Delete this browser's answers, and open {file}?", { file: file.name })) && useFile()),
+      button(tr("Download this browser's answers"), () => download(saved.notebook, saved.name)),
     );
   }
 
@@ -216,7 +222,7 @@ class SheetPage {
   #listSaved() {
     const rows = list().map(({ key, work }) => make("li", {},
       make("span", {}, make("strong", {}, work.name), ` ${dateOf(work.savedAt)}`,
-        isSecondVersion(key, work) ? ` ${tr("(another version, from “Load progress”)")}` : ""),
+        isSecondVersion(key, work) ? ` ${tr("(another version)")}` : ""),
       make("span", { className: "sheet-actions" },
         button(trc("sheet", "Continue"), () => this.open(load(key) ?? work, key)),
         button(trc("sheet", "Remove"), () => {
@@ -224,6 +230,6 @@ class SheetPage {
           remove(key);
           this.#listSaved();
         }))));
-    this.#saved.replaceChildren(...(rows.length ? [make("h2", {}, tr("Saved in this browser")), make("ul", {}, ...rows)] : []));
+    this.#saved.replaceChildren(...(rows.length ? [make("h2", {}, tr("Your sheets")), make("ul", {}, ...rows)] : []));
   }
 }

@@ -18,6 +18,7 @@ from search_page import set_up_search
 from shell_blocks import set_up_shell_blocks
 from sphinx.application import Sphinx
 from sphinx.config import Config
+from theme_storage import guard_theme_script
 from view_preloads import add_view_preloads
 
 OPTIONAL_FILES = {
@@ -41,6 +42,7 @@ def setup(app: Sphinx) -> dict[str, bool]:
     app.connect("html-page-context", add_view_preloads)
     app.connect("html-page-context", drop_unused_files, priority=900)  # after additions
     app.connect("build-finished", embed_icons)
+    app.connect("build-finished", guard_theme_script)
     # Paths in _config.yml would be relative to a conf.py, which this project does not have.
     app.config.templates_path = [str(Path(__file__).with_name("templates"))]
     app.add_html_math_renderer(
@@ -52,8 +54,8 @@ def setup(app: Sphinx) -> dict[str, bool]:
 
 
 def order_scripts(_app: Sphinx, config: Config) -> None:
-    """Load `moves.js` before `progress.js`. Jupyter Book lists them in the file system's order."""
-    config.html_js_files.sort(key=lambda name: name != "moves.js")
+    """Load what `progress.js` needs first. Jupyter Book lists scripts in no particular order."""
+    config.html_js_files.sort(key=lambda name: name not in {"moves.js", "storage.js"})
 
 
 def add_titles(app: Sphinx, _page: str, _name: str, context: dict[str, Any], _tree: Any) -> None:

@@ -20,13 +20,15 @@ SETUP_PART = "it-doesn-t-start"
 """The ID of the page's part about failed starts."""
 LAZY_SCRIPTS = ("search-errors.js", "search-plain.js")
 """The scripts that `search.js` loads when someone searches."""
+SPHINX_SCRIPT = "sphinx_highlight.js"
+"""It marks the matches of Sphinx's search, and throws where storage is blocked."""
 
 
 def set_up_search(app: Sphinx) -> None:
     """Register the search's event handlers."""
     app.connect("builder-inited", _turn_off_index)
     app.connect("html-collect-pages", _add_page)
-    app.connect("html-page-context", _drop_lazy_scripts)
+    app.connect("html-page-context", _drop_scripts)
 
 
 def _turn_off_index(app: Sphinx) -> None:
@@ -41,11 +43,12 @@ def _add_page(app: Sphinx) -> Iterator[tuple[str, dict[str, Any], str]]:
     yield "search", {}, "search.html"
 
 
-def _drop_lazy_scripts(
+def _drop_scripts(
     _app: Sphinx, _page: str, _template: str, context: dict[str, Any], _tree: Any
 ) -> None:
     scripts = context["script_files"]
-    scripts[:] = [each for each in scripts if not str(each.filename).endswith(LAZY_SCRIPTS)]
+    dropped = (*LAZY_SCRIPTS, SPHINX_SCRIPT)
+    scripts[:] = [each for each in scripts if not str(each.filename).endswith(dropped)]
 
 
 def _errors(app: Sphinx) -> list[dict[str, object]]:

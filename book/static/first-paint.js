@@ -11,6 +11,9 @@
   const LABS_WAIT_MS_MAX = 1000; // during `make book`, the index of the labs takes minutes
   const { dataset } = document.documentElement;
 
+  try {
+    dataset.mode = localStorage.getItem("mode") ?? "auto";
+  } catch { /* storage is blocked */ }
   // The theme resolves "auto" only in a deferred script, and has no colors until then.
   if (dataset.mode !== "light" && dataset.mode !== "dark") dataset.mode = "auto";
   const systemTheme = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";

@@ -4,8 +4,9 @@
 
 {
   const { tr } = window.redislabI18n;
+  const storage = window.redislabStorage;
   const KIND = "redislab progress";
-  const FORMAT = 1;
+  const FORMAT = 2; // format 1 has no games
   const MEGABYTES_MAX = 20; // several times what a browser stores for a site
   const WINS = "incidents-won"; // stored like a page (incidents.mjs)
 
@@ -28,6 +29,7 @@
    * @property {Record<string, Page>} pages
    * @property {Record<string, string>} incidents The best outcome of each.
    * @property {Record<string, Sheet>} sheets
+   * @property {Record<string, string>} games The link to the last game of each incident.
    */
 
   /**
@@ -37,7 +39,7 @@
    * @property {boolean} hasOtherPredictions Whether any of the file's predictions gave way to this browser's.
    */
 
-  /** @typedef {{pages: string, sheets: string}} Prefixes How this site's storage keys begin. */
+  /** @typedef {{pages: string, sheets: string, games: string}} Prefixes How this site's storage keys begin. */
   /** @typedef {(value: any) => boolean} Check */
 
   /** Its message tells the reader why nothing was loaded. */
@@ -76,10 +78,11 @@
     savedAt: isTime,
   });
   const isProgress = shape({
-    format: (value) => value === FORMAT,
+    format: (value) => value === 1 || value === FORMAT,
     pages: (value) => recordOf(isPage)(value) && !Object.hasOwn(value, WINS),
     incidents: recordOf(isText),
     sheets: recordOf(isSheet),
+    games: (value) => value === undefined || recordOf(isText)(value),
   });
 
   /** Return parsed JSON, or undefined. @param {string} text */
@@ -132,7 +135,7 @@
     if (!isProgress(parsed)) {
       throw new LoadError(tr("{file} is damaged or incomplete. Save it again.", values));
     }
-    return parsed;
+    return { games: {}, ...parsed };
   }
 
   // ---- merging ---------------------------------------------------------------------------------
@@ -223,6 +226,7 @@
       other === "resolved" ? other : one,
     ),
     sheets: mergeSheets(ours.sheets, theirs.sheets),
+    games: { ...theirs.games, ...ours.games },
   });
 
   /**
@@ -258,39 +262,38 @@
   // ---- storage ---------------------------------------------------------------------------------
 
   /**
-   * Return the work among a storage's entries.
-   * @param {Record<string, string>} stored
+   * Return the work in this browser, including what its storage has refused.
    * @param {Prefixes} prefixes
    * @returns {Progress}
    */
-  function fromStorage(stored, prefixes) {
-    /** @type {(prefix: string) => [string, any][]} */
-    const under = (prefix) =>
-      Object.entries(stored)
-        .filter(([key]) => key.startsWith(prefix))
-        .map(([key, text]) => [key.slice(prefix.length), parse(text)]);
+  function fromStorage(prefixes) {
+    /** @type {(prefix: string, read?: (text: string) => any) => [string, any][]} */
+    const under = (prefix, read = parse) =>
+      storage.keys(prefix).map((key) => [key.slice(prefix.length), read(storage.get(key) ?? "")]);
     // Earlier releases stored fewer fields.
     const { empty } = /** @type {any} */ (window).redislabProgress;
     const pages = under(prefixes.pages)
       .filter(([name]) => name !== WINS)
       .map(([name, page]) => [name, { ...empty(), ...page }]);
-    const wins = parse(stored[prefixes.pages + WINS]);
+    const wins = parse(storage.get(prefixes.pages + WINS) ?? "");
     return {
       pages: Object.fromEntries(pages.filter(([, page]) => isPage(page))),
       incidents: recordOf(isText)(wins) ? wins : {},
       sheets: Object.fromEntries(under(prefixes.sheets).filter(([, sheet]) => isSheet(sheet))),
+      games: Object.fromEntries(under(prefixes.games, String)),
     };
   }
 
   /** @type {(progress: Progress, prefixes: Prefixes) => Map<string, string>} */
-  function toStorage({ pages, incidents, sheets }, prefixes) {
-    /** @type {(prefix: string, values: object) => [string, string][]} */
-    const under = (prefix, values) =>
-      Object.entries(values).map(([name, value]) => [prefix + name, JSON.stringify(value)]);
+  function toStorage({ pages, incidents, sheets, games }, prefixes) {
+    /** @type {(prefix: string, values: object, write?: (value: any) => string) => [string, string][]} */
+    const under = (prefix, values, write = JSON.stringify) =>
+      Object.entries(values).map(([name, value]) => [prefix + name, write(value)]);
     const wins = Object.keys(incidents).length ? { [WINS]: incidents } : {};
     return new Map([
       ...under(prefixes.pages, { ...pages, ...wins }),
       ...under(prefixes.sheets, sheets),
+      ...under(prefixes.games, games, String),
     ]);
   }
 
@@ -301,29 +304,20 @@
    * @returns {{changed: string[], conflicts: Conflicts}} `changed` has storage keys.
    */
   function mergeIntoStorage(progress, prefixes) {
-    /** @type {[string, string | null][]} */
-    const undo = [];
+    const ours = fromStorage(prefixes);
+    const before = toStorage(ours, prefixes);
+    const merged = merge(ours, progress);
+    const changes = [...toStorage(merged, prefixes)].filter(
+      ([key, text]) => text !== before.get(key),
+    );
     try {
-      const ours = fromStorage({ ...localStorage }, prefixes);
-      const before = toStorage(ours, prefixes);
-      const merged = merge(ours, progress);
-      for (const [key, text] of toStorage(merged, prefixes)) {
-        if (text === before.get(key)) continue;
-        const old = localStorage.getItem(key);
-        localStorage.setItem(key, text);
-        undo.unshift([key, old]);
-      }
-      return { changed: undo.map(([key]) => key), conflicts: conflictsOf(ours, progress, merged) };
+      storage.setAll(changes);
     } catch (failure) {
-      // In reverse order, each step returns to a state that has fitted before.
-      for (const [key, old] of undo) {
-        if (old === null) localStorage.removeItem(key);
-        else localStorage.setItem(key, old);
-      }
       throw new LoadError(tr("This browser's site storage is full or blocked."), {
         cause: failure,
       });
     }
+    return { changed: changes.map(([key]) => key), conflicts: conflictsOf(ours, progress, merged) };
   }
 
   Object.assign(window, {

@@ -1,13 +1,13 @@
 // What a reader has done is kept in the reader's browser: predictions, what was uncovered, solved exercises, and which
 // lessons were read to their end. Nothing is sent anywhere. The navigation shows it, and "start over"
-// removes it. A browser that keeps nothing for pages does so for this one: all of it then lasts
-// until the page is left.
+// removes it. storage.js handles a browser whose storage is full or blocked.
 //
 // There is one entry a page. Its key has the site's own path, for there may be other books on the
 // same server. All editions share the entries, so nothing in one depends on the language.
 
 {
   const { tr, trc, joinSentences } = window.redislabI18n;
+  const storage = window.redislabStorage;
   const root = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
   const SITE = new URL(window.redislabEdition.root, root).pathname;
   const PREFIX = `redislab:${SITE}:`;
@@ -24,15 +24,16 @@
 
   // ---- the store -----------------------------------------------------------------------------
 
-  function load(name) {
+  function parse(text) {
     try {
-      return { ...empty(), ...JSON.parse(localStorage.getItem(PREFIX + name)) };
+      return { ...empty(), ...JSON.parse(text) };
     } catch {
-      return empty(); // storage is refused, or the entry is not ours
+      return empty(); // the entry is not ours
     }
   }
 
-  const store = (name, entry) => localStorage.setItem(PREFIX + name, JSON.stringify(entry));
+  const load = (name) => parse(storage.get(PREFIX + name));
+  const store = (name, entry) => storage.setAll([[PREFIX + name, JSON.stringify(entry)]]);
 
   // Parts of some lessons have moved to others (moves.js).
   const { newAddress, moveStoredWork, markRead } = window.redislabMoves;
@@ -50,42 +51,22 @@
   window.addEventListener("hashchange", followMovedAnchor);
 
   let page = load(here); // as this tab displays it
-  const unsaved = []; // the changes that storage has refused
-
-  function latest() {
-    const entry = load(here);
-    for (const change of unsaved) change(entry);
-    return entry;
-  }
 
   // Another tab may have changed the entry since this page read it, so the change is applied to what is
   // stored now.
   function save(change) {
     const at = Date.now();
-    unsaved.push((entry) => {
+    const apply = (entry) => {
       change(entry);
-      entry.at = at;
-    });
-    unsaved.at(-1)(page);
-    try {
-      store(here, latest());
-      unsaved.length = 0;
-    } catch { /* the next change tries again */ }
+      return Object.assign(entry, { at });
+    };
+    apply(page);
+    storage.update(PREFIX + here, (text) => JSON.stringify(apply(parse(text))));
     showProgress();
   }
 
-  function storedKeys(prefix) {
-    try {
-      return Object.keys(localStorage).filter((key) => key.startsWith(prefix));
-    } catch {
-      return []; // storage is refused
-    }
-  }
-
   function forget(keys) {
-    try {
-      for (const key of keys) localStorage.removeItem(key);
-    } catch { /* nothing was kept */ }
+    storage.remove(...keys);
     window.scrollTo({ top: 0, behavior: "instant" });
     location.reload();
   }
@@ -158,7 +139,7 @@
   // again what has a stored answer. The views, the covers and the cells then follow the event.
   function followStorage() {
     const before = page;
-    page = latest();
+    page = load(here);
     const stored = [before, page].flatMap(({ answers, shown, uncovered }) => [...Object.keys(answers), ...shown, ...uncovered]);
     for (const question of new Set([...introduced.keys(), ...stored])) {
       const answer = storedAnswer(question);
@@ -174,9 +155,11 @@
     document.dispatchEvent(new CustomEvent("redislab:stored"));
   }
 
-  // What a chapter's review asks about its lessons (review.js), and a new entry (progress-file.js).
+  // What a chapter's review asks about its lessons (review.js), a new entry (progress-file.js), and
+  // the button of unsaved-notice.js.
   window.redislabProgress = {
     empty,
+    saveFile,
     solved: (lesson) => load(lesson).solved,
     prediction(lesson, about) {
       const entry = load(lesson);
@@ -236,25 +219,24 @@
   // A sheet may be homework that hasn't been handed in, so it gets a question of its own.
   function startBookOver() {
     if (!window.confirm(tr("Remove your predictions, code and marks from all lessons, reviews and incidents?"))) return;
-    const count = storedKeys(SHEET_PREFIX).length;
+    const count = storage.keys(SHEET_PREFIX).length;
     const withSheets = count > 0
       && window.confirm(tr("Also remove the exercise sheets in this browser ({count}), with their answers? Cancel keeps them.", { count }));
-    forget([...storedKeys(PREFIX), ...(withSheets ? storedKeys(SHEET_PREFIX) : [])]);
+    forget([...storage.keys(PREFIX), ...(withSheets ? storage.keys(SHEET_PREFIX) : [])]);
   }
 
   // ---- the file (progress-file.js) -----------------------------------------------------------
 
-  const PREFIXES = { pages: PREFIX, sheets: SHEET_PREFIX };
+  const PREFIXES = { pages: PREFIX, sheets: SHEET_PREFIX, games: storage.GAME_PREFIX };
   const outcome = document.createElement("p");
   outcome.setAttribute("role", "status");
 
   function saveFile() {
     const { fileText, fromStorage } = window.redislabProgressFile;
-    const stored = Object.fromEntries(Object.values(PREFIXES).flatMap(storedKeys).map((key) => [key, localStorage.getItem(key)]));
-    if (unsaved.length) stored[PREFIX + here] = JSON.stringify(latest());
-    const file = new Blob([fileText(fromStorage(stored, PREFIXES))], { type: "application/json" });
+    const file = new Blob([fileText(fromStorage(PREFIXES))], { type: "application/json" });
     const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(file), download: "redislab-progress.json" });
     link.click();
+    storage.markDownloaded(...Object.values(PREFIXES).flatMap(storage.keys));
     setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
   }
 
@@ -275,7 +257,7 @@
       const { changed, conflicts } = mergeIntoStorage(await readFile(file), PREFIXES);
       moveWork();
       // A browser sends this event only to the other tabs.
-      for (const key of changed) window.dispatchEvent(new StorageEvent("storage", { key, newValue: localStorage.getItem(key) }));
+      for (const key of changed) window.dispatchEvent(new StorageEvent("storage", { key, newValue: storage.get(key) }));
       const result = changed.length ? tr("The work in {file} was added to yours.", { file: file.name })
         : tr("{file} has nothing to add.", { file: file.name });
       outcome.textContent = joinSentences([result, ...describeConflicts(conflicts)]);
@@ -295,8 +277,13 @@
 
   // ---- the navigation ------------------------------------------------------------------------
 
-  const where = () => (unsaved.length ? tr("This browser blocks site storage, so your answers will be lost when you leave.")
-    : tr("Your answers are saved in this browser only."));
+  function showWhetherSaved() {
+    for (const note of document.querySelectorAll(".lab-saved")) note.hidden = !storage.isSaved();
+  }
+  const savedNote = () => Object.assign(document.createElement("p"), {
+    className: "lab-saved", textContent: tr("Your answers are saved in this browser only."), hidden: !storage.isSaved(),
+  });
+  document.addEventListener("redislab:saving", showWhetherSaved);
 
   // The lesson to go on with: the last one that was worked on, or the next one that is still to be read.
   const isToBeRead = ({ name, about }) => !about.read && (about.at || !window.redislabEdition.optional?.includes(name));
@@ -316,13 +303,11 @@
     const begun = lessons.filter(({ about }) => about.at);
     summary.querySelector("p").hidden = !begun.length;
     const read = lessons.filter(({ about }) => about.read).length;
-    summary.querySelector("p").textContent = joinSentences([tr("{read} of {total} lessons read.", { read, total: lessons.length }), where()]);
+    summary.querySelector("p").textContent = tr("{read} of {total} lessons read.", { read, total: lessons.length });
 
     const end = document.querySelector(".lab-end");
     if (end && !end.childElementCount && page.at) {
-      const words = document.createElement("p");
-      words.textContent = where();
-      end.append(words, button(tr("Start this lesson over"), startLessonOver));
+      end.append(savedNote(), button(tr("Start this lesson over"), startLessonOver));
     }
     const start = document.querySelector(".lab-start a");
     const next = goOn(lessons);
@@ -334,6 +319,7 @@
 
   summary.append(
     document.createElement("p"),
+    savedNote(),
     button(tr("Save progress"), saveFile),
     button(tr("Load progress"), () => picker.click()),
     button(tr("Start the book over"), startBookOver),

@@ -15,6 +15,7 @@ from book.tools.website.splits import splits
 from tests.book.conftest import LAPTOP_SIZE, ROOT
 from tests.tiers import sweep
 from tests.website.lesson_page import LessonPage
+from tests.website.unsaved_work import check_unsaved_work_says_so
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(300)]
 
@@ -325,7 +326,7 @@ def check_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page
 
 
 @pytest.mark.usefixtures("labs")
-def test_edit_of_a_removed_cell_is_shown_until_discarded_and_two_tabs_keep_their_edits(reader):
+def test_edits_survive_a_removed_cell_a_second_tab_and_a_refusing_storage(reader, tmp_path):
     stored = json.dumps({"code": {"code_of_an_older_edition()": "<b>my work</b>"}})
     page = open_with_storage(reader, stored)
     shown = page.run("return document.querySelector('.lab-orphans pre').textContent")
@@ -346,6 +347,16 @@ def test_edit_of_a_removed_cell_is_shown_until_discarded_and_two_tabs_keep_their
     codes = [cell["code"] for cell in page.reload().cells()]
     assert {"from_the_first_tab", "from_the_second_tab"} <= set(codes)
     assert page.run("return document.querySelector('.lab-orphans')") is None
+
+    for refusal in ("blocked", "full"):
+        check_unsaved_work_says_so(reader, LESSON, "", refusal, tmp_path / refusal)
+
+
+@pytest.mark.translated
+@pytest.mark.usefixtures("labs")
+@pytest.mark.parametrize("refusal", sweep(["blocked", "full"], always=[]))
+def test_unsaved_work_says_so_in_chinese(reader, refusal, tmp_path):
+    check_unsaved_work_says_so(reader, LESSON, "zh/", refusal, tmp_path)
 
 
 @pytest.mark.usefixtures("labs")

@@ -22,6 +22,7 @@ from tests.book.conftest import ROOT
 from tests.tiers import sweep
 from tests.waiting import until
 from tests.website.sheet_page import SHEET_PAGE, SheetPage
+from tests.website.unsaved_work import FILL_STORAGE
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(600)]
 
@@ -220,7 +221,7 @@ def test_answers_survive_a_reload_and_opening_the_file_again(page, tmp_path):
     page.drop(make_sheet(tmp_path, "6"))
     page.wait_for_text("Exercise Sheet 6")
     page.drop(given)
-    page.press("Keep the saved answers")
+    page.press("Keep this browser's answers")
     assert page.code(page.answer_cell("received")) == "received = 2 * half"
     page.drop(given)
     page.run("window.confirm = () => true")
@@ -250,14 +251,11 @@ def check_second_tab_does_not_overwrite_newer_answers(page):
 
 
 def check_full_storage_is_reported_and_the_download_still_works(page, given, tmp_path):
-    page.run("""
-        for (let size = 2 ** 23; size >= 1; size /= 2) {
-          try { localStorage.setItem(size, 'x'.repeat(size)); } catch {}
-        }
-    """)
+    page.run(FILL_STORAGE)
     code = f"received = 1  # {'.' * 100}"
     page.write(page.answer_cell("received"), code)
-    assert "could not save" in page.text(".sheet-warning")
+    assert "storage is full" in page.text(".lab-unsaved")
+    assert "saved" not in page.text(".sheet-toolbar")
     downloaded = read_notebook(page.download(given.name, tmp_path / "downloaded"))
     assert cell_for(downloaded, "received")["source"] == [code]
 

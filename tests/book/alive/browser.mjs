@@ -1,9 +1,13 @@
 // A page with the real page.mjs, whose worker is a stand-in for Python.
 
+import { readFileSync } from "node:fs";
 import { mock } from "node:test";
+import { fileURLToPath } from "node:url";
+import { runInThisContext } from "node:vm";
 import { openPage } from "../../dom.mjs";
 import { fresh, settle, web } from "./modules.mjs";
 
+const STORAGE = new URL("../../../book/static/storage.js", import.meta.url);
 const EDITION = new URL("edition/", import.meta.url);
 export const { stage } = await import(new URL("_static/redislab/redislab-view.js", EDITION).href);
 await import(new URL("../../../redislab/views/static/i18n.js", import.meta.url).href);
@@ -60,6 +64,7 @@ export async function visit(body, hash = "") {
   Object.defineProperty(web.Element.prototype, "ariaLabel", { configurable: true, get() { return this.getAttribute("aria-label"); }, set() {} });
   web.Element.prototype.checkVisibility = function () { return !this.closest("[hidden]"); };
   web.Element.prototype.scrollIntoView = function () { web.scrolledTo = this; };
+  runInThisContext(readFileSync(STORAGE, "utf8"), fileURLToPath(STORAGE));
   const labs = await fresh("page.mjs");
   const address = new URL("http://localhost/alive/");
   labs.begin(ABOUT, address);

@@ -385,7 +385,7 @@ test("a sheet stays usable if Python fails", async () => {
 });
 
 test("a file never replaces other saved answers unasked", async () => {
-  for (const [choice, kept] of [["Keep the saved answers", "a = mine"], ["Replace them with the file", "a = right"]]) {
+  for (const [choice, kept] of [["Keep this browser's answers", "a = mine"], ["Replace them with the file", "a = right"]]) {
     await open();
     await drop(fileOf(notebook()));
     assert.equal(notice(), "");
@@ -449,28 +449,26 @@ test("a tab that has missed a change keeps its own work, and doesn't save it ove
   store.save(key, { name: "shard.ipynb", notebook: notebook({ a: "theirs" }) });
   type(answerTo(), "a = mine");
   await fire(web, "storage", { key });
-  assert.deepEqual([saved()[0], find(".lab-editor").editor.text === "a = theirs"], ["a = theirs", false]);
-  assert.match(texts(".sheet-warning")[0], /could not save/);
-  await press("Download");
-  await fire(web, "focus");
-  await settle();
-  assert.equal(find(".lab-editor").editor.text, "a = theirs");
+  const answers = () => [key, `${key} 2`].map((each) => store.load(each).notebook.cells[2].source.join(""));
+  assert.deepEqual([answers(), store.openKey()], [["a = theirs", "a = mine"], `${key} 2`]);
+  assert.match(notice(), /both versions/);
+  type(answerTo(), "a = more");
+  assert.deepEqual([answers(), store.list().length], [["a = theirs", "a = more"], 2]);
 });
 
-test("without storage, the student is warned until they download their work", async () => {
+test("without storage, a sheet lasts for the visit, and leaving asks until it is downloaded", async () => {
   await open();
-  assert.deepEqual([await fire(web, "beforeunload"), texts(".sheet-warning")], [false, [""]]);
+  assert.deepEqual(await fire(web, "beforeunload"), false);
   await finish("Run and check");
   refuseStorage();
   type(answerTo(), "a = mine");
   assert.equal(status(), "");
   await finish("Run and check");
-  reader.agrees = false;
+  assert.equal(status(), "");
   await press("Close");
-  await drop(fileOf(notebook(), "other.ipynb"));
-  assert.deepEqual([await fire(web, "beforeunload"), texts(".sheet-name"), status(), reader.questions.length], [true, ["shard.ipynb"], "", 2]);
-  assert.match(texts(".sheet-warning")[0], /could not save/);
+  assert.deepEqual([await fire(web, "beforeunload"), saved()[0]], [true, "a = mine"]);
+  assert.doesNotMatch(find("main").textContent, /saved/i);
+  await press("Continue");
   await press("Download");
-  await press("Close");
-  assert.deepEqual([texts(".sheet-name"), reader.questions.length], [[], 2]);
+  assert.equal(await fire(web, "beforeunload"), false);
 });

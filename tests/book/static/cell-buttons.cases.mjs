@@ -55,7 +55,7 @@ async function open(body, { code = {}, solved = {}, path, about = { cells: "cell
       confirm: (/** @type {string} */ question) => python.questions.push(question) && python.agrees,
     },
   });
-  await load("moves.js", "progress.js", "cell-staleness.js", "cells.js");
+  await load("storage.js", "moves.js", "progress.js", "cell-staleness.js", "cells.js");
   return python;
 }
 

@@ -153,7 +153,7 @@ cases("the first paint has its theme", {
 }, async (mode, matches, theme) => {
   visit("", { globals: { matchMedia: () => ({ matches }) } });
   const { dataset } = one("html");
-  dataset.mode = mode;
+  window.localStorage.setItem("mode", mode);
   await load("first-paint.js");
   await pass(8000);
   assert.deepEqual([dataset.theme, dataset.drawing], [theme, undefined]);

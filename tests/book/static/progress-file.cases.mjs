@@ -8,12 +8,14 @@ import {
   blockStorage,
   cases,
   define,
+  fillStorage,
   fire,
   LESSON,
   load,
   one,
   press,
   SITE,
+  texts,
   until,
   visit,
   window,
@@ -36,7 +38,7 @@ const page = (fields) => ({
   ...fields,
 });
 /** @type {(fields?: object) => any} */
-const progress = (fields) => ({ pages: {}, incidents: {}, sheets: {}, ...fields });
+const progress = (fields) => ({ pages: {}, incidents: {}, sheets: {}, games: {}, ...fields });
 /** @type {(answer: string) => object} */
 const sheet = (answer) => ({
   name: "a.ipynb",
@@ -55,15 +57,16 @@ const storage = () =>
 async function open(stored = {}, path = "/redis/") {
   const link = `<a class="internal" href="${SITE}${LESSON}.html">1.1 &lt;b&gt;</a>`;
   visit(`<nav class="bd-links">${link}</nav>`, { site: `https://book.test${path}`, stored });
-  await load("moves.js", "progress.js", "progress-file.js");
+  await load("storage.js", "moves.js", "progress.js", "progress-file.js", "unsaved-notice.js");
 }
 
-async function saveFile() {
+/** @param {any} [parent] Where the button is. */
+async function saveFile(parent) {
   let address = "";
   window.HTMLAnchorElement.prototype.click = function click() {
     address = this.href;
   };
-  await press("Save progress");
+  await press("Save progress", parent);
   delete window.HTMLAnchorElement.prototype.click;
   return /** @type {import("node:buffer").Blob} */ (resolveObjectURL(address)).text();
 }
@@ -77,13 +80,9 @@ async function loadFile(content, name = "my.json") {
   return status.textContent;
 }
 
-// What is stored for longer than a visit, by the script that stores it. A new kind of work must join the file.
-const WORK = [
-  "progress.js PREFIX + name",
-  "progress-file.js key",
-  "incidents.mjs WINS_KEY",
-  "sheet-store.mjs key",
-];
+// What is stored for longer than a visit, by the script that stores it. Work goes through storage.js, and
+// a new kind of it must join the file.
+const WORK = ["storage.js key"];
 const NOT_WORK = [
   "alive.js USED_KEY",
   "revalidate.js STORAGE_KEY",
@@ -99,7 +98,7 @@ test("every storage key is known to be work or not", () => {
       .flatMap((name) =>
         [
           ...read(folder + name).matchAll(
-            /localStorage\.setItem\(([^,]+),|localStorage(?:\.\w+|\[.*\]) = |indexedDB|document\.cookie/g,
+            /(?:localStorage|\))\.setItem\(([^,]+),|localStorage(?:\.\w+|\[.*\]) = |indexedDB|document\.cookie/g,
           ),
         ].map(([use, key]) => `${name} ${key ?? use}`),
       ),
@@ -145,7 +144,7 @@ cases(
   async (content) => {
     await open();
     assert.equal(await loadFile(content), ADDED);
-    assert.deepEqual(JSON.parse(await saveFile()), JSON.parse(SAVED));
+    assert.deepEqual(JSON.parse(await saveFile()), { ...JSON.parse(SAVED), format: 2, games: {} });
     assert.equal(await loadFile(content), "my.json has nothing to add.");
   },
 );
@@ -169,7 +168,7 @@ cases(
       Buffer.from(changed({ pages: { x: page({ code: { x: "é" } }) }, sheets: {} }), "latin1"),
       /is not UTF-8/,
     ],
-    "a newer one": [changed({ format: 2, pages: [] }), /newer version/],
+    "a newer one": [changed({ format: 3, pages: [] }), /newer version/],
     "one without a format": [changed({ format: undefined }), /damaged/],
     "a large one": [Buffer.alloc(20e6 + 1), /too large: it has 21 MB/],
     "one with a wrong sheet": [
@@ -260,11 +259,72 @@ cases(
   },
 );
 
-test("work that storage has refused can still be saved", async () => {
-  await open();
-  blockStorage("localStorage");
-  fire(window.document, "redislab:code", { detail: { place: "x", code: "1" } });
-  assert.deepEqual(JSON.parse(await saveFile()).pages[LESSON].code, { x: "1" });
+const SHEET_KEY = "redislab-sheet:/redis/:s";
+const asksToLeave = () => fire(window, "beforeunload").defaultPrevented;
+/** @type {(code: string) => void} */
+const edit = (code) => fire(window.document, "redislab:code", { detail: { place: "x", code } });
+
+cases(
+  "refused work is announced once, stops the reader from leaving, and is in the file",
+  {
+    "if storage is full": [fillStorage, /storage is full/],
+    "if it is blocked": [
+      () => ["localStorage", "sessionStorage"].forEach(blockStorage),
+      /blocks site storage/,
+    ],
+  },
+  async (refuse, cause) => {
+    await open();
+    edit("0");
+    assert.deepEqual(
+      [texts(".lab-unsaved"), texts(".lab-saved").length, asksToLeave()],
+      [[], 1, false],
+    );
+    refuse();
+    edit("1");
+    window.redislabAnswers.set("Who?", "me");
+    fire(window.document, "redislab:answer", { detail: "Who?" });
+    window.redislabStorage.set(SHEET_KEY, JSON.stringify(sheet("1")));
+    window.redislabStorage.set("redislab-incident oom", "link");
+    window.redislabStorage.update("redislab:/redis/:incidents-won", () => '{"oom":"resolved"}');
+    assert.deepEqual(
+      [texts(".lab-unsaved").length, texts(".lab-saved"), asksToLeave()],
+      [1, [], true],
+    );
+    assert.match(one("[role=alert]").textContent, cause);
+
+    const file = await saveFile(one(".lab-unsaved"));
+    assert.equal(asksToLeave(), false);
+    edit("2");
+    assert.equal(asksToLeave(), true);
+
+    await open();
+    assert.equal(await loadFile(file), ADDED);
+    const { pages, incidents, sheets, games } = JSON.parse(await saveFile());
+    assert.deepEqual(
+      [pages[LESSON].code, pages[LESSON].answers, incidents, sheets, games],
+      [{ x: "1" }, { "Who?": "me" }, { oom: "resolved" }, { s: sheet("1") }, { oom: "link" }],
+    );
+  },
+);
+
+test("refused work is stored once there is room, and never over another tab's sheet", async () => {
+  await open({ [SHEET_KEY]: sheet("old") });
+  const makeRoom = fillStorage();
+  edit("1");
+  window.redislabStorage.set(SHEET_KEY, JSON.stringify(sheet("mine")));
+  makeRoom();
+  window.localStorage.setItem(SHEET_KEY, JSON.stringify(sheet("theirs")));
+  fire(window, "storage", { key: SHEET_KEY });
+  const stored = storage();
+  assert.deepEqual(
+    [stored[`redislab:/redis/:${LESSON}`].code, stored[SHEET_KEY], stored[`${SHEET_KEY} 2`]],
+    [{ x: "1" }, sheet("theirs"), sheet("mine")],
+  );
+  assert.deepEqual(
+    [texts(".lab-unsaved"), texts(".lab-saved").length, asksToLeave()],
+    [[], 1, false],
+  );
 });
 
 /** Merges, and checks that doing it again changes nothing. @type {(ours: object, theirs: object) => Promise<any>} */

@@ -31,7 +31,7 @@ function prepare(entries = {}, { body = PAGE, splits, ...options } = {}) {
 /** @param {Parameters<typeof prepare>} values */
 async function open(...values) {
   prepare(...values);
-  await load("moves.js", "progress.js", "review.js");
+  await load("storage.js", "moves.js", "progress.js", "review.js");
 }
 
 cases("a stored answer is restored", {
@@ -82,14 +82,14 @@ test("a change keeps what another tab has stored", async () => {
   assert.deepEqual(texts(".lab-end p"), ["Your answers are saved in this browser only."]);
 });
 
-test("without storage, work lasts for the visit, and the page says so", async () => {
+test("without storage, work lasts for the visit, and nothing says that it is saved", async () => {
   prepare();
   blockStorage("localStorage");
-  await load("moves.js", "progress.js");
+  await load("storage.js", "moves.js", "progress.js");
   assert.deepEqual(texts(".lab-end *"), []);
   for (const code of ["1", "2"]) send("code", { place: "mine", code });
   assert.deepEqual([window.redislabCode, marks()], [{ mine: "2" }, "-◐---"]);
-  assert.deepEqual(texts(".lab-end p"), ["This browser blocks site storage, so your answers will be lost when you leave."]);
+  assert.deepEqual(texts(".lab-saved"), []);
 });
 
 cases("the navigation", {

@@ -161,6 +161,14 @@ export function deferred() {
   return result;
 }
 
+/** Makes `localStorage` refuse every write, and returns a function that makes room again. */
+export function fillStorage() {
+  const real = window.localStorage;
+  const setItem = () => { throw new DOMException("full", "QuotaExceededError"); };
+  window.localStorage = new Proxy(real, { get: (_, name) => (name === "setItem" ? setItem : real[name]) });
+  return () => { window.localStorage = real; };
+}
+
 /** @param {string} name The global of a storage, which then refuses everything. */
 export function blockStorage(name) {
   const refuse = () => { throw new DOMException("blocked", "SecurityError"); };

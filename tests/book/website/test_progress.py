@@ -28,8 +28,10 @@ PAGE_TEMPLATE = """<!doctype html>
 <script src="{root}_static/edition.js"></script>
 <script src="{root}_static/redislab/i18n.js"></script>
 <script src="{root}_static/book.js"></script><script src="{root}_static/moves.js"></script>
+<script src="{root}_static/storage.js"></script>
 <script src="{root}_static/progress.js"></script>
 <script src="{root}_static/progress-file.js"></script>
+<script src="{root}_static/unsaved-notice.js"></script>
 </head><body><nav class="bd-links">
 <a class="internal" href="{root}book/welcome.html">Welcome</a>
 <a class="internal" href="{root}notebooks/one.html">The First</a>
@@ -358,6 +360,6 @@ def test_pages_work_when_local_storage_is_blocked(reader):
     answer_both_questions(reader)
     reader.wait("return document.querySelectorAll('.lab-cover').length === 0")
     assert "blocks site storage" in reader.run(
-        "return document.querySelector('.lab-progress').textContent"
+        "return document.querySelector('.lab-unsaved').textContent"
     )
     assert reader.browser_errors() == []

@@ -37,6 +37,7 @@ test("the list keeps the best outcome of each incident, also without storage", a
       await finish(outcome);
       assert.deepEqual(texts("a b"), [mark, ""], outcome);
     }
+    assert.equal(await warnsOnClose(), prepare === refuseStorage);
   }
 });
 
@@ -118,7 +119,7 @@ test("a link to another page asks first, unless the game is saved", async () => 
   await play(refuseStorage);
   await touch();
   await saves();
-  assert.deepEqual([await fire(find("#away"), "click"), reader.questions.length], [false, 1]);
+  assert.deepEqual([await fire(find("#away"), "click"), await warnsOnClose(), reader.questions.length], [false, true, 0]);
 });
 
 test("a game is saved until the reader chooses another", async () => {
