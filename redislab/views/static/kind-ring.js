@@ -95,8 +95,17 @@ const goneNodes = ({ before, nodes }) => before.filter(([name]) => !nodes.some((
 const cross = (x, y) => stroke(`M${x - 5},${y - 5}l10,10m0,-10l-10,10`, "red", 3);
 
 /** @type {(cx: number, cy: number, color: string, hasMoved: boolean, title?: string) => SVGElement} */
-const keyDot = (cx, cy, color, hasMoved, title) =>
-  svg("circle", { cx, cy, r: 4.5, style: `fill: ${color}; stroke: ${hasMoved ? "var(--rl-red)" : "none"}; stroke-width: 2.5` }, title && svg("title", {}, title));
+function keyDot(cx, cy, color, hasMoved, title) {
+  const tooltip = title && svg("title", {}, title);
+  if (!hasMoved) return svg("circle", { cx, cy, r: 4.5, style: `fill: ${color}` }, tooltip);
+  // A gap separates the outline from the dot, because red hardly shows beside magenta or brown.
+  return svg(
+    "g",
+    {},
+    svg("circle", { cx, cy, r: 3.25, style: `fill: ${color}` }),
+    svg("circle", { cx, cy, r: 5.9, style: "fill: transparent; stroke: var(--rl-red); stroke-width: 1.8" }, tooltip),
+  );
+}
 
 function words(state, meta) {
   const nodes = state.nodes.map((node) => tr("{node}: {points}, {ring} of the keys on the ring and {modulo} by modulo", {

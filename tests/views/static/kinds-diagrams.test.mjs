@@ -189,6 +189,10 @@ test("a node owns the arc before its point, and a removed node's arc and keys ar
   const view = await ring({ step: "remove C", moved: MOVED, before: [..."ABC"].map((name) => [name, name]), ring_moved: [2], modulo_moved: [1] }, { width });
   deepEqual([arcsOf(view, "the keys of"), arcsOf(view, "changed owner")], [["3-6-1", "1-2-3"], ["3-4-5"]]);
   deepEqual(view.texts("circle[style*='stroke: var(--rl-red)'] title"), ["C is gone", "k4: hash 2,147,483,648, on A, moved", "k2: on B, moved"]);
+  const outline = view.one("circle[style*='fill: transparent; stroke: var(--rl-red)']");
+  const [dot, around] = [...outline.parentNode.children].map((one) => Number(one.getAttribute("r")));
+  const thickness = Number(outline.getAttribute("style").match(/stroke-width: ([\d.]+)/)[1]);
+  ok(around - thickness / 2 - dot >= 1.5, "a gap keeps the outline visible on a dot of any color");
   deepEqual([view.one(".rl-big").textContent, colorOf(view.one(".rl-big")), view.titled("fair share").length], ["25.0%", "red", 2]);
   deepEqual(barsOf(view), ["A 75 75.0%", "B 25 25.0%", "hash ring 25 25.0%", "modulo 60 60.0%"]);
   const [circle, track] = [boxOf(view.one("circle")), boxOf(view.one("rect"))];
