@@ -23,6 +23,8 @@ questions:
   database overloaded when a key expires: stampede review-cache
   stale cache after a deploy: deploying review-cache
   how to change the format of a cached value: deploying review-cache
+  redistemplate garbled keys: appendix-spring-boot
+  'keys start with \xAC\xED\x00\x05': appendix-spring-boot
   how do i grade a class: instructors
   which metrics should i alert on: what-to-watch alerts review-on-call
 

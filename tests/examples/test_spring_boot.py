@@ -60,7 +60,7 @@ TO_BOOT_2 = [
 ]
 OLDER_VERSIONS = {"3.5.16": TO_BOOT_3, "2.7.18": TO_BOOT_2}
 # The number of tests that run with each topology. The others are skipped.
-TEST_COUNTS = {"sentinel": 18, "cluster": 6, "replication": 3, "ring": 3}
+TEST_COUNTS = {"sentinel": 18, "cluster": 7, "replication": 3, "ring": 4}
 LOCK_TESTS = 4
 REAL_CLUSTER_TESTS = 1  # tagged "real", and too slow for CI
 

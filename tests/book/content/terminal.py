@@ -5,6 +5,9 @@ error is expected only where the line's comment names its code, as in `# READONL
 occur, unless the comment says "may". The condition of a loop may get any error. A line whose
 comment says `Ctrl-C` is interrupted.
 
+A block that `with_output` has wrapped must print exactly what the lesson shows. Only the number of
+`failed` lines in a row may differ, because it depends on the time that a failover takes.
+
 The steps run as written, except that they get free ports, benchmarks send a tenth of their
 requests, and the next step waits for a server that is still starting, as a person would.
 """
@@ -32,7 +35,7 @@ INSTALLED = (
 STANDARD = (
     *("awk", "bash", "cat", "chmod", "cksum", "cp", "cut", "date", "env", "grep", "head", "ls"),
     *("mkdir", "mktemp", "mv", "rm", "sed", "seq", "sleep", "sort", "tail", "tee", "tr", "wc"),
-    *("xargs", "yes"),
+    *("paste", "xargs", "yes"),
 )
 # The lessons' ports without their last digit.
 PORT_PREFIXES = ("639", "760", "2212", "2222")
@@ -66,6 +69,15 @@ trap 'echo "$BASH_COMMAND" > "$RECORDS/command"' DEBUG
 """
 
 
+def with_output(block: str, shown: str) -> str:
+    """Return steps that run a block, and record its output beside the one that the lesson shows."""
+    return (
+        f'record=$(mktemp -d "$RECORDS/block-XXXXXX")\n'
+        f"cat > \"$record/shown\" <<'SHOWN'\n{shown}SHOWN\n"
+        f'{{\n{block}}} > "$record/printed" 2>&1\n'
+    )
+
+
 class Terminal:
     """Runs steps in `root / "work"`, with only the programs that a reader has."""
 
@@ -96,6 +108,8 @@ class Terminal:
                     process.kill()
             until(lambda: not self.processes())
         problems += _COMPLAINT.findall(_read(records / "output"))[:1]
+        for block in records.glob("block-*"):
+            problems += _wrong_output(_read(block / "shown"), _read(block / "printed"))
         for number, line in enumerate(steps.splitlines(), _FUNCTIONS.count("\n") + 1):
             if (replies := records / f"line-{number}").exists():
                 problems += _wrong_replies(line, _read(replies))
@@ -159,6 +173,11 @@ def _wrong_replies(line: str, replies: str) -> list[str]:
         *(f"`{line}` gets {text}" for code, text in errors.items() if code not in named),
         *(f"`{line}` gets no {x}" for x in promised if x not in errors),
     ]
+
+
+def _wrong_output(shown: str, printed: str) -> list[str]:
+    expected, actual = (re.sub(r"(?m)(^failed\n)+", "failed\n", x) for x in (shown, printed))
+    return [] if actual == expected else [f"a block prints {printed!r}, not {shown!r}"]
 
 
 def _read(path: Path) -> str:

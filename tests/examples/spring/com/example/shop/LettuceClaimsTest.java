@@ -13,6 +13,7 @@ import io.lettuce.core.output.ArrayOutput;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -28,7 +29,11 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.springframework.boot.SpringBootVersion;
 import org.springframework.cache.CacheManager;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.data.redis.core.RedisCallback;
+import org.springframework.data.redis.core.RedisTemplate;
 import org.springframework.data.redis.core.StringRedisTemplate;
+import org.springframework.data.redis.serializer.JdkSerializationRedisSerializer;
+import org.springframework.data.redis.serializer.RedisSerializer;
 
 /** What the book says about Lettuce, beyond the example's own tests. It joins a copy of those. */
 class LettuceClaimsTest {
@@ -167,6 +172,29 @@ class LettuceClaimsTest {
   @EnabledIfEnvironmentVariable(named = "REDISLAB_TOPOLOGY", matches = "cluster")
   class WithCluster {
     @Test
+    @SuppressWarnings("unchecked")
+    void plainTemplateGarblesKeysUnlessItHasStringSerializer() {
+      try (var shop = Shop.start("cluster")) {
+        shop.awaitWrite();
+        RedisTemplate<Object, Object> plain =
+            shop.context().getBean("redisTemplate", RedisTemplate.class);
+        var strings = shop.context().getBean(StringRedisTemplate.class);
+        assertThat(plain.getKeySerializer()).isInstanceOf(JdkSerializationRedisSerializer.class);
+        plain.opsForValue().set("test", "redis");
+        byte[] garbled = HexFormat.of().parseHex("aced000574000474657374");
+        assertThat(plain.execute((RedisCallback<Boolean>) c -> c.keyCommands().exists(garbled)))
+            .isTrue();
+        assertThat(strings.opsForValue().get("test")).isNull();
+
+        plain.setKeySerializer(RedisSerializer.string());
+        plain.setValueSerializer(RedisSerializer.string());
+        assertThat(plain.opsForValue().get("test")).isNull();
+        plain.opsForValue().set("test", "redis");
+        assertThat(strings.opsForValue().get("test")).isEqualTo("redis");
+      }
+    }
+
+    @Test
     void rejectingWhileDisconnectedFailsFirstCommand() throws Exception {
       // Without the profile "cluster", the service has that option.
       try (var shop = Shop.start("default", ClusterTest.WITHOUT_REFRESH)) {
@@ -232,6 +260,20 @@ class LettuceClaimsTest {
     void defaultsCannotConnect() throws Exception {
       try (var shop = Shop.startWithDefaults(URL, TIMEOUT)) {
         assertThat(shop.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500");
+      }
+    }
+
+    @Test
+    void profileTakesHostPortAndPasswordUnlessThereIsUrl() {
+      String wrongPassword = "--spring.data.redis.password=wrong";
+      String url = "--spring.data.redis.url=" + System.getenv("REDIS_URL");
+      String[][] settings = {
+        {"--REDIS_URL="}, {wrongPassword}, {"--REDIS_URL=", url, wrongPassword}
+      };
+      for (String[] arguments : settings) {
+        try (var shop = Shop.start("twemproxy", arguments)) {
+          shop.awaitWrite();
+        }
       }
     }
   }
