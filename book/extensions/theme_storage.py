@@ -1,8 +1,8 @@
 """Keep the theme's script running in a browser whose storage is full or blocked.
 
-It uses `localStorage` unguarded, and the exception would end it before it sets up the menu and
-the search. The theme has no option for this, so the build gives the script a variable of that name,
-which no other script sees.
+It uses `localStorage` and `sessionStorage` unguarded, and an exception would end it before it sets
+up the menu and the search. The theme has no option for this, so the build gives the script
+variables of those names, which no other script sees.
 """
 
 from pathlib import Path
@@ -11,21 +11,23 @@ from sphinx.application import Sphinx
 
 SCRIPT = "_static/scripts/pydata-sphinx-theme.js"
 _OPENING = """{
-const refused = new Map();
-const localStorage = {
-  getItem(key) {
-    try { return refused.get(key) ?? window.localStorage.getItem(key); } catch { return null; }
-  },
-  setItem(key, value) {
-    refused.delete(key);
-    try { window.localStorage.setItem(key, value); } catch { refused.set(key, value); }
-  },
-};
+const [localStorage, sessionStorage] = ["localStorage", "sessionStorage"].map((name) => {
+  const refused = new Map();
+  return {
+    getItem(key) {
+      try { return refused.get(key) ?? window[name].getItem(key); } catch { return null; }
+    },
+    setItem(key, value) {
+      refused.delete(key);
+      try { window[name].setItem(key, value); } catch { refused.set(key, value); }
+    },
+  };
+});
 """
 
 
 def guard_theme_script(app: Sphinx, error: Exception | None) -> None:
-    """Put the theme's script into a block with that variable, whenever Sphinx has copied it."""
+    """Put the theme's script into a block with those variables, whenever Sphinx has copied it."""
     if error is not None:
         return
     script = Path(app.outdir, SCRIPT)
