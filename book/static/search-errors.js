@@ -10,7 +10,9 @@
   const RUN_MIN = 7; // words in a row that identify a message, even if the rest differs
   const PIECE_MIN = 4; // words that identify a message, if the query says nothing else
   const QUESTION_MIN = 5; // words of a message that a question doesn't contain by chance
-  const CODE_SCORE = 100; // a server's code says more than the client's exception around it
+  const WHOLE_SCORE = 2; // a whole message says more than the beginning of a longer one
+  const REPLY_SCORE = 50; // a server's ERR reply says more than the client's exception around it
+  const CODE_SCORE = 100; // and so does a code of its own
   const LOG_SCORE = 200; // a whole log line says more than the reply or the reason in it
   const HEADING_SCORE = 300; // the heading of a configuration error says more than the warnings before it
   const SETUP_SCORE = 400; // and the reason for a failed start says the most
@@ -87,7 +89,7 @@
    */
   function isPiece(parts, { text, clauses }) {
     const isInside = (/** @type {string} */ piece) => parts.some((part) => spaced(part).includes(piece));
-    if (/^ e(conn|timed)\w+ $/.test(text)) return isInside(text);
+    if (/^ e(conn|host|timed)\w+ $/.test(text)) return isInside(text);
     if (parts.some((part) => part.length === PIECE_MIN - 1 && spaced(part) === text)) return true;
     return clauses.flat().length >= PIECE_MIN && clauses.every((clause) => !clause.length || isInside(spaced(clause)));
   }
@@ -100,6 +102,8 @@
   function quoted(message, query) {
     const [whole, bare] = [message, message.replace(CODE, "")].map(partsOf);
     if (!bare.flat().length) return [];
+    const label = wordsOf(message.split(": ")[0]); // such as "Next failover delay"
+    if (label.length === PIECE_MIN - 1 && spaced(label) === query.text) return label;
     const runs = whole.map((part) => longestRun(part, query.text));
     const isQuoted = hasAll(whole, query) || (bare.flat().length > 1 && hasAll(bare, query))
       || runs.some((run) => run.length >= RUN_MIN) || isPiece(whole, query);
@@ -131,10 +135,12 @@
   /**
    * Return what a section scores if a text has one of its lines in full.
    * @param {Section} section
+   * @param {string} line
    */
-  function wholeLineScore({ messages, isLog, isSetup }) {
+  function wholeLineScore({ messages, isLog, isSetup }, line) {
     if (isSetup) return CONFIG_HEADING.test(messages[0]) ? HEADING_SCORE : SETUP_SCORE;
-    return isLog ? LOG_SCORE : 0;
+    if (isLog) return LOG_SCORE;
+    return line.startsWith("ERR ") ? REPLY_SCORE : WHOLE_SCORE;
   }
 
   /**
@@ -163,8 +169,9 @@
       const isPasted = quote.length > 0 || (hasCode && isReply);
       const words = hasCode ? title : quote.filter((word) => word.length > 2).join(" ");
       const bonus = hasCode ? CODE_SCORE : 0.5;
-      const hasWholeLine = quote.length > 0 && messages.some((line) => isWhole(line, query));
-      return { ...section, score: quote.length + (isNamed ? bonus : 0) + (hasWholeLine ? wholeLineScore(section) : 0), words: isPasted ? words : "" };
+      const wholeLines = quote.length ? messages.filter((line) => isWhole(line, query)) : [];
+      const lineScore = Math.max(0, ...wholeLines.map((line) => wholeLineScore(section, line)));
+      return { ...section, score: quote.length + (isNamed ? bonus : 0) + lineScore, words: isPasted ? words : "" };
     });
     return found.filter(({ score }) => score).sort((a, b) => b.score - a.score);
   }

@@ -61,7 +61,7 @@ OTHER_PROGRAMS = [
     "FileNotFoundError: [Errno 2] No such file or directory: 'data.csv'",
     "bash: syntax error near unexpected token `newline'",
     "TypeError: 'coroutine' object is not subscriptable",
-    "-failover-abort-slave-timeout master mymaster 10.0.0.7 6379",
+    "+reset-master master mymaster 10.0.0.7 6379",
     "PermissionError: [Errno 13] Permission denied: 'dump.rdb'",
 ]
 QUESTIONS = [
@@ -88,6 +88,7 @@ QUESTIONS = [
     "min-replicas-to-write",
     "哨兵需要几个",
 ]
+NO_ROUTE = "No route to host"
 # Pieces of the page's messages, and the forms that other versions and clients give them.
 VARIANTS = {
     "MISCONF Redis is configured to save RDB snapshots, but is currently not able to": "MISCONF",
@@ -111,6 +112,18 @@ VARIANTS = {
     "ECONNRESET": "Connection closed",
     "Error: read ECONNRESET at TCP.onStreamRead (node:internal:217:20)": "Connection closed",
     "why do i get Error 111 connecting to localhost:6379. Connection refused": "Connection refused",
+    "not known in the cluster view": "Lettuce doesn't know a node",
+    "At least two sentinels should be defined": "Too few Sentinels",
+    "Could not connect to Redis at 10.0.0.7:6379: No route to host": NO_ROUTE,
+    "ConnectionError: Error 113 connecting to 10.0.0.7:6379. No route to host.": NO_ROUTE,
+    "dial tcp 10.0.0.7:6379: connect: no route to host": NO_ROUTE,
+    "RedisConnectionException: Unable to connect to 10.0.0.7/<unresolved>:6379\n"
+    "Caused by: java.net.NoRouteToHostException: No route to host": NO_ROUTE,
+    "Unable to connect to Redis": "Connection refused",
+    "EHOSTUNREACH": NO_ROUTE,
+    r"\xAC\xED": "Garbled keys",
+    r'1) "\xac\xed\x00\x05t\x00\tuser:1001"': "Garbled keys",
+    r"\xAC\xED\x00\x05t\x00\x04name": "Garbled keys",
 }
 
 
