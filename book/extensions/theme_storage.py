@@ -28,9 +28,9 @@ const [localStorage, sessionStorage] = ["localStorage", "sessionStorage"].map((n
 
 def guard_theme_script(app: Sphinx, error: Exception | None) -> None:
     """Put the theme's script into a block with those variables, whenever Sphinx has copied it."""
-    if error is not None:
-        return
     script = Path(app.outdir, SCRIPT)
+    if error is not None or not script.exists():  # builders other than HTML copy no scripts
+        return
     text = script.read_text("utf-8")
     if not text.startswith(_OPENING):
         script.write_text(f"{_OPENING}{text}\n}}\n", encoding="utf-8")
