@@ -1,12 +1,11 @@
-# For conda and for Binder: Python, Node.js, a real redis-server, and the versions of constraints.txt
-# (tests/conventions holds the two against each other). Not for Windows, which has no uvloop.
+# For conda, and for the kernel on Binder: Python, Node.js, a real redis-server, and the versions of
+# constraints.txt (tests/conventions holds the two against each other). Not for Windows, which has no uvloop.
 #
 #     conda env create --file environment.yml
 #     conda activate redislab
 name: redislab
 channels:
   - conda-forge
-  - nodefaults
 dependencies:
   - python=3.15
   - pip
@@ -45,8 +44,6 @@ dependencies:
       - pytest==9.2.0
       - PyYAML==6.0.5
       - Sphinx==7.4.7
-      # Binder preinstalls a notebook that requires an older jupyterlab
-      - notebook==7.7.1
       # every package under these, at the version it was tested with
       - --constraint constraints.txt
       # the package itself

@@ -22,6 +22,7 @@ from tests.clients.conftest import IOREDIS_WRITER
 from tests.conventions.source_files import ROOT
 from tests.examples import packages as examples
 from tests.installs import Installation
+from tests.platforms.binder import REPO2DOCKER
 from tests.prerequisites import is_required
 from tests.sheets.nbgrader_course import NBGRADER
 from tests.versions import packages as servers
@@ -55,6 +56,7 @@ def steps() -> Iterator[Step]:
         yield Step(name, "tests", partial(servers.install, name))
     yield step("tests/testing", GREEN_THREADS)
     yield step("tests/sheets", NBGRADER)
+    yield step("tests/platforms", REPO2DOCKER)
     yield step("tests/browser", RUNTIME)
     yield step("tests/browser", WHEELS)
     yield step("tests/website", AXE)

@@ -59,7 +59,7 @@ def _add_texts(
 
 
 def _point_launch_buttons(buttons: list[dict[str, Any]], folder: str) -> None:
-    """Make Binder open the translated notebook, which `postBuild` writes there."""
+    """Make Binder open the translated notebook, which `.binder/postBuild` writes there."""
     for button in buttons:
         _point_launch_buttons(button.get("buttons", []), folder)
         if "url" in button:

@@ -18,6 +18,7 @@ import pytest
 from redislab.worlds.real.ports import free_port
 from tests.waiting import TIMEOUT_SCALE, until
 
+OWN_SERVER = (str(Path(sys.executable).parent / "jupyter"), "lab")
 # An environment variable that the server's descendants inherit, which identifies them.
 MARKER_ENV_VAR = "REDISLAB_TEST_MARK"
 NO_NOTIFICATIONS = {"fetchNews": "false", "checkForUpdates": False}  # no pop-up over the page
@@ -26,42 +27,50 @@ NO_DEBUGGER = {"disabledExtensions": {"@jupyterlab/debugger-extension": True}}
 
 
 class JupyterLab:
-    """A running `jupyter lab` server, with its address and its descendant processes."""
+    """A running `jupyter lab` server, with its address and its descendant processes.
 
-    def __init__(self, folder):
+    By default, the tests' own JupyterLab serves `folder / "notebooks"`. Another installation passes
+    the command that starts its server, the folder to start it in, and its environment.
+    """
+
+    def __init__(self, folder, command=OWN_SERVER, root=None, environment=None):
         self.folder = folder
         self.mark = secrets.token_hex(8)
         self.token = secrets.token_hex(16)
         self.port = free_port()
         self.origin = f"http://127.0.0.1:{self.port}"
-        settings = folder / "settings" / "@jupyterlab" / "apputils-extension"
-        settings.mkdir(parents=True)
-        (settings / "notification.jupyterlab-settings").write_text(json.dumps(NO_NOTIFICATIONS))
-        (folder / "config" / "labconfig").mkdir(parents=True)
-        (folder / "config" / "labconfig" / "page_config.json").write_text(json.dumps(NO_DEBUGGER))
+        files = {
+            "settings/@jupyterlab/apputils-extension/notification.jupyterlab-settings": (
+                NO_NOTIFICATIONS
+            ),
+            "config/labconfig/page_config.json": NO_DEBUGGER,
+            "config/jupyter_server_config.json": self.server_settings(),
+        }
+        for name, content in files.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_text(json.dumps(content))
         (folder / "home").mkdir()
         with (folder / "log").open("w") as log:
-            self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, env=self.env())
+            self.process = subprocess.Popen(
+                command,
+                cwd=root or folder / "notebooks",
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=self.env(environment),
+            )
 
-    def command(self):
-        """Return the command line that starts the server."""
-        return [
-            str(Path(sys.executable).parent / "jupyter"),
-            "lab",
-            "--no-browser",
-            "--allow-root",
-            f"--ServerApp.root_dir={self.folder / 'notebooks'}",
-            f"--ServerApp.port={self.port}",
-            "--ServerApp.port_retries=0",
-            f"--IdentityProvider.token={self.token}",
-            "--LabApp.expose_app_in_browser=True",
-        ]
+    def server_settings(self):
+        """Return the server's configuration, so that any command can start it."""
+        return {
+            "ServerApp": {"allow_root": True, "port": self.port, "port_retries": 0},
+            "IdentityProvider": {"token": self.token},
+            "LabApp": {"open_browser": False, "expose_app_in_browser": True},
+        }
 
-    def env(self):
+    def env(self, environment):
         """Return the server's environment, which keeps its state in private folders."""
         folders = {
-            "HOME": "home",
-            "IPYTHONDIR": "ipython",
             "JUPYTER_CONFIG_DIR": "config",
             "JUPYTER_DATA_DIR": "data",
             "JUPYTER_RUNTIME_DIR": "runtime",
@@ -72,14 +81,14 @@ class JupyterLab:
             name: str(self.folder / subfolder) for name, subfolder in folders.items()
         }
         return {
-            **os.environ,
+            **(environment or {**os.environ, "HOME": str(self.folder / "home")}),
             **folder_variables,
             MARKER_ENV_VAR: self.mark,
             "TMPDIR": str(self.folder),
         }
 
-    def wait_until_it_listens(self):
-        deadline = time.monotonic() + 60 * TIMEOUT_SCALE
+    def wait_until_it_listens(self, seconds=60):
+        deadline = time.monotonic() + seconds * TIMEOUT_SCALE
         while time.monotonic() < deadline and self.process.poll() is None:
             with socket.socket() as probe:
                 if probe.connect_ex(("127.0.0.1", self.port)) == 0:
@@ -120,6 +129,15 @@ class JupyterLab:
         while self.processes() and time.monotonic() < deadline:
             time.sleep(0.1)
         return self.processes()
+
+
+def external_requests(browser, port):
+    """Return what the browser has asked of other servers since the last call, even in vain."""
+    messages = [json.loads(each["message"])["message"] for each in browser.get_log("performance")]
+    sent = [each["params"] for each in messages if each["method"] == "Network.requestWillBeSent"]
+    urls = [each["request"]["url"] for each in sent]
+    local = (f"http://127.0.0.1:{port}/", "data:", "blob:", "about:")
+    return [url for url in urls if not url.startswith(local)]
 
 
 class JupyterLabDriver:
@@ -291,8 +309,5 @@ class JupyterLabDriver:
             for entry in self.browser.get_log("browser")
             if entry["level"] == "SEVERE"
         ]
-        names = self.run("return performance.getEntriesByType('resource').map((one) => one.name)")
-        local_prefixes = (self.lab.origin, "data:", "blob:")
-        return found + [
-            f"external request: {name}" for name in names if not name.startswith(local_prefixes)
-        ]
+        external = external_requests(self.browser, self.lab.port)
+        return found + [f"external request: {url}" for url in external]

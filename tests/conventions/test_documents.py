@@ -27,7 +27,6 @@ PATH = re.compile(
 # Names with an underscore or several capitalized words, and anything that is called.
 NAME = re.compile(r"\b(?:[a-z]+(?:_[a-z0-9]+)+|(?:[A-Z][a-z]+){2,})\b|\b[a-z]+(?=\()")
 EXTERNAL_NAMES_BY_DOCUMENT = {
-    "your-client.md": {"MasterReplica"},
     "deploy-the-stack.md": {"authorized_keys", "ssh_host_ed25519_key"},
     "make-it-your-course.md": {"stock.ipynb", "book/credits", "book/run"},
     "test-your-application.md": {"lib_name", "lib_version"},

@@ -48,17 +48,17 @@ def read_pyproject():
     return tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 
 
-def conda_dependencies():
-    return yaml.safe_load((ROOT / "environment.yml").read_text(encoding="utf-8"))["dependencies"]
+def conda_dependencies(file="environment.yml"):
+    return yaml.safe_load((ROOT / file).read_text(encoding="utf-8"))["dependencies"]
 
 
-def conda_pip_lines():
-    return next(entry["pip"] for entry in conda_dependencies() if isinstance(entry, dict))
+def conda_pip_lines(file="environment.yml"):
+    return next(entry["pip"] for entry in conda_dependencies(file) if isinstance(entry, dict))
 
 
 def test_conda_and_binder_install_the_versions_of_the_project():
     names = [each.name.lower() for each in requirements(BOOK_EXTRAS)]
-    expected = {name: constraints()[name] for name in (*names, "notebook")}
+    expected = {name: constraints()[name] for name in names}
     lines = [line for line in conda_pip_lines() if not line.startswith("--")]
     assert pins(lines) == expected
 
@@ -67,9 +67,9 @@ def test_conda_and_binder_install_the_package_itself_under_the_constraints():
     assert conda_pip_lines()[-2:] == ["--constraint constraints.txt", "--editable ."]
 
 
-def test_binder_gets_the_notebook_series_that_accepts_our_jupyterlab():
-    # Notebook 7.N requires JupyterLab 4.N.
-    assert constraints()["notebook"].split(".")[1] == constraints()["jupyterlab"].split(".")[1]
+def test_binders_server_has_the_javascript_of_the_kernels_packages():
+    expected = {name: constraints()[name] for name in ("anywidget", "ipywidgets", "plotly")}
+    assert pins(conda_pip_lines(".binder/environment.yml")) == expected
 
 
 def test_conda_installs_redis_7_0():

@@ -139,8 +139,8 @@ def _no_widget_notice() -> str:
     )
     rest = tr(
         "Then the Jupyter server probably lacks anywidget or the widgets' extension. Run “pip"
-        " install anywidget ipywidgets” in the server's environment, which may not be the kernel's,"
-        " and reload this page. On a JupyterHub, ask its administrator."
+        " install anywidget ipywidgets plotly” in the server's environment, which may not be the"
+        " kernel's, and reload this page. On a JupyterHub, ask its administrator."
     )
     content = f"<summary>{html.escape(summary)}</summary>{html.escape(rest)}"
     return f'<details class="rl-notice">{content}</details>'
