@@ -54,9 +54,9 @@ def _install_server(shell, folder, python):
     (folder / "conda" / "bin").mkdir(parents=True)
     shutil.copy(needs("micromamba"), shell.environment["MAMBA_EXE"])
     files = REPO2DOCKER.require() / "repo2docker" / "buildpacks" / "conda"
-    # A mirror may lack the lock file's exact builds, so take its source, and its JupyterLab series.
     lock = files / f"environment.py-{python}-{shell.environment['CONDA_PLATFORM']}.lock"
-    series = re.search(r"/jupyterlab-(\d+\.\d+)", lock.read_text())[1]
-    packages = f'--file "{files}/environment.py-{python}.yml" jupyterlab={series}'
+    # A mirror may lack the lock file's builds, so take the server's main packages, in their series.
+    series = re.findall(r"/(python|jupyterlab|ipywidgets)-(\d+\.\d+)", lock.read_text())
+    packages = " ".join(["--channel conda-forge pip", *map("=".join, series)])
     shell.run(f'"$MAMBA_EXE" create --yes --prefix "$NB_PYTHON_PREFIX" {packages}')
     shell.run(': > "$NB_PYTHON_PREFIX/conda-meta/history"')
