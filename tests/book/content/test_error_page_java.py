@@ -55,6 +55,7 @@ ONLY_IN_JARS = (
     "At least one ",
     "Cannot determine a partition to read",
     "Cannot determine topology",
+    "Cannot obtain master",
     "Master is currently unknown",
     "Node for slot",
     "URI must contain",

@@ -2,7 +2,7 @@ spring:
   data:
     redis:
       cluster:
-        nodes: ${REDIS_NODES}
+        nodes: ${REDIS_NODES:localhost:7001}
       lettuce:
         cluster:
           refresh:
