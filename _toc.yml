@@ -75,16 +75,13 @@ parts:
       - file: book/appendix-spring-boot
       - file: book/your-client
       - file: book/cache-code
+      - file: book/deploy-the-stack
   - caption: In production
     chapters:
       - file: book/deploy-on-three-hosts
-      - file: book/deploy-the-stack
       - file: book/alerts
-      - file: book/runbooks
-      - file: book/runbooks-replication
-      - file: book/runbooks-sentinel
-      - file: book/runbooks-cluster
-      - file: book/runbooks-stack
+      - file: book/routine-tasks
+      - file: book/what-can-go-wrong
       - file: book/runbooks-troubleshooting
       - file: book/runbooks-certificates
       - file: book/your-own-servers

@@ -6,7 +6,7 @@ A module that is run by its name or its path stays in this folder, because guide
   `building.js` to its responses, so the site's files never contain that script.
 - `editions.py` writes a language's pages and notebooks, and `minutes.py` estimates reading times.
 - `install.py` fills `.venv`, so it uses only the standard library.
-- `shell_functions.py` joins the runbooks' shell functions into their download, and
+- `shell_functions.py` joins the guides' shell functions into their download, and
   `shell_code.py` finds their definitions and calls.
 - `picture.py` records the READMEs' animation, in the browser that `chromium.py` starts.
 - `node.py` checks for Node.js, `jslint.py` checks the JavaScript, and `kernel_startup.py` runs in

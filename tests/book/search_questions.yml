@@ -7,16 +7,16 @@ questions:
   "ModuleNotFoundError: No module named 'redislab'": how-to-run
   why did i lose writes after a failover: how-sentinels-agree manual-failover automatic-failover failure-and-consistency review-sentinel
   can i read from a replica: read-write-split review-replicate
-  how do i add a node to the cluster: maintenance runbooks-cluster
+  how do i add a node to the cluster: maintenance what-can-go-wrong
   delete_pattern is slow: invalidating-pages
   how do i invalidate every page that contains a row: invalidating-pages review-cache
   should i delete or update the cache: cache-aside review-cache
   what happens when redis runs out of memory: eviction review-cache
-  how to back up redis: persistence runbooks runbooks-replication runbooks-sentinel runbooks-cluster
+  how to back up redis: persistence routine-tasks
   replica keeps doing a full sync: how-replicas-sync runbooks-troubleshooting
   how do i find big keys: hot-keys
   is my lock safe after a failover: locks review-cache
-  how to change the password without downtime: runbooks-sentinel runbooks-cluster changing-a-running-system runbooks runbooks-stack
+  how to change the password without downtime: what-can-go-wrong changing-a-running-system
   why do keys move when i add a server: consistent-hashing ring-proxy failing-shards review-shard
   can i run this on windows: how-to-run
   got Future attached to a different loop: your-client cache-code use-the-package errors

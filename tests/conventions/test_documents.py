@@ -31,7 +31,6 @@ EXTERNAL_NAMES_BY_DOCUMENT = {
     "make-it-your-course.md": {"stock.ipynb", "book/credits", "book/run"},
     "test-your-application.md": {"lib_name", "lib_version"},
     "write-an-incident.md": {"leak.py"},
-    "runbooks-cluster.md": {"OnDelete"},
     "how-to-run.md": {"random.py", "redis.py", "yaml.py"},
     "instructors.md": {
         "sheet-3-4711.ipynb",

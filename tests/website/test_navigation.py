@@ -80,10 +80,12 @@ def test_a_lessons_preview_has_only_its_opening_question(site):
 @pytest.mark.browser
 def test_sidebar_has_every_page_and_opens_only_the_current_part(reader):
     top = ["book/welcome", "book/playground", "book/incidents", "book/errors"]
-    reader.open("book/runbooks-cluster.html")
+    reader.open("book/what-can-go-wrong.html")
     visible = reader.run(VISIBLE_LINKS)
     assert visible[: len(top)] == top
-    assert {page for page in pages(ROOT) if "runbooks" in page} < set(visible)
+    assert {"book/deploy-on-three-hosts", "book/what-can-go-wrong", "book/your-own-servers"} < set(
+        visible
+    )
     assert reader.run("return document.querySelectorAll('.bd-links [open]').length") == 1
     reader.run(
         "document.querySelectorAll('.bd-links :not([open]) > summary').forEach((x) => x.click())"

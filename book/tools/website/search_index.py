@@ -88,7 +88,7 @@ def page_sections(html: str, name: str) -> list[dict[str, Any]]:
     reader = _SectionReader({"admonition"} if name == _PAGE_OF_WORKED_EXAMPLES else set())
     reader.feed(re.sub(r"<math\b.*?</math>", _plain_formula, _article(html), flags=re.DOTALL))
     reader.close()
-    if name == FUNCTIONS_PAGE:  # whose code would match most searches for a runbook
+    if name == FUNCTIONS_PAGE:  # whose code would match most searches for a command
         del reader.sections[1:]
     found: list[dict[str, Any]] = [
         {"anchor": section.anchor} | {part: _tidy(section.parts[part]) for part in _PARTS}

@@ -55,7 +55,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} is down, often too slow to answer, or can't be monitored."
-          runbook: book/runbooks.md#a-crash
+          runbook: book/what-can-go-wrong.md#a-crash
 
       # Make this a page if your clients read from replicas and can't fall back to another server.
       - alert: RedisReplicaDown
@@ -64,7 +64,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The replica {{ $labels.instance }} is down, often too slow to answer, or can't be monitored."
-          runbook: book/runbooks.md#a-crash
+          runbook: book/what-can-go-wrong.md#a-crash
 
       # RedisSentinelNoQuorum pages once too few are left.
       - alert: RedisSentinelDown
@@ -73,7 +73,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The Sentinel {{ $labels.instance }} is down, often too slow to answer, or can't be monitored."
-          runbook: book/runbooks.md#lost-quorum
+          runbook: book/what-can-go-wrong.md#lost-quorum
 
       # One of the three alerts above fires too, so a master without an exporter pages.
       - alert: RedisExporterDown
@@ -89,14 +89,14 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} has restarted at least three times in ten minutes."
-          runbook: book/runbooks.md#a-crash
+          runbook: book/what-can-go-wrong.md#a-crash
 
       - alert: RedisStandbyCrashLoop
         expr: redis:answered and on (job, instance) redis:runs_10m > 3 and on (job, instance) redis:standby
         labels: {severity: ticket}
         annotations:
           summary: "The replica or Sentinel {{ $labels.instance }} has restarted at least three times in ten minutes."
-          runbook: book/runbooks.md#a-crash
+          runbook: book/what-can-go-wrong.md#a-crash
 
       # `for` gives Sentinel time to demote a master that it has already replaced.
       - alert: RedisRestartedEmpty
@@ -105,7 +105,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The master {{ $labels.instance }} lost most of its keys in a restart, and any replicas will copy that."
-          runbook: book/runbooks.md#back-up-and-restore
+          runbook: book/what-can-go-wrong.md#restore-a-backup
 
       # The last part keeps a deployment without replicas quiet, so the alert also ends after a day
       # without any. If every master of yours must have a replica, remove that part.
@@ -115,7 +115,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has no replica left, so nothing can take over from it."
-          runbook: book/runbooks.md#a-crash
+          runbook: book/what-can-go-wrong.md#a-crash
 
       # `for` is longer than the window, so one short burst of errors doesn't page.
       - alert: RedisRejectsCommands
@@ -136,7 +136,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} keeps answering {{ $labels.err }}. Look at ACL LOG."
-          runbook: book/runbooks.md#change-a-password
+          runbook: book/what-can-go-wrong.md#change-a-password
 
       - alert: RedisRejectsConnections
         expr: rate(redis_rejected_connections_total[1m]) > 0
@@ -230,7 +230,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Every Sentinel sees {{ $labels.master_name }} as down, and no replica has taken over."
-          runbook: book/runbooks.md#lost-quorum
+          runbook: book/what-can-go-wrong.md#lost-quorum
 
       # SENTINEL CKQUORUM fails on every Sentinel that answers, or none answers.
       - alert: RedisSentinelNoQuorum
@@ -241,7 +241,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The Sentinels of {{ $labels.job }} can't fail over {{ or $labels.master_name `any master` }}."
-          runbook: book/runbooks.md#lost-quorum
+          runbook: book/what-can-go-wrong.md#lost-quorum
 
       - alert: RedisSentinelsDisagree
         expr: count by (job, master_name) (group by (job, master_name, master_address) (redis_sentinel_master_status)) > 1
@@ -258,7 +258,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Some Sentinels of {{ $labels.master_name }} are gone or cut off, but still count toward the majority."
-          runbook: book/runbooks.md#lost-quorum
+          runbook: book/what-can-go-wrong.md#lost-quorum
 
       - alert: RedisClusterDown
         expr: redis_cluster_state == 0
@@ -266,4 +266,4 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} sees the cluster as down."
-          runbook: book/runbooks.md#lost-quorum
+          runbook: book/what-can-go-wrong.md#lost-quorum

@@ -1,4 +1,4 @@
-"""The log lines on the page of errors are the real programs', and each leads to a runbook."""
+"""The log lines on the page of errors are the real programs', and each leads to more help."""
 
 import ast
 import contextlib
@@ -73,11 +73,11 @@ def test_every_line_with_which_our_sentinel_gives_up_or_waits_has_a_section():
     assert texts - explained == ROUTINE_TEXTS
 
 
-def test_every_log_section_links_to_a_runbook():
+def test_every_log_section_links_to_more_help():
     assert LOG_SECTIONS
     assert not set(LOG_SECTIONS) & set(SECTIONS)
     for title, (_, text) in LOG_SECTIONS.items():
-        assert re.search(r"\]\(runbooks(-\w+\.md|\.md#\w)", text), title
+        assert re.search(r"\]\((runbooks-\w+\.md|what-can-go-wrong\.md#\w)", text), title
 
 
 @pytest.mark.node
