@@ -70,7 +70,8 @@ sphinx:
     nb_merge_streams: true
     numfig: false
     # The API reference. Types without an entry, such as those of other packages, stay plain text.
-    nitpick_ignore_regex: [["py:class", ".*"]]
+    # The fragment of a link to a shared run (book/run.md) is the run itself, and names no heading.
+    nitpick_ignore_regex: [["py:class", ".*"], ["myst", "v[0-9]+-[0-9.]+-.+"]]
     add_module_names: false
     maximum_signature_line_length: 1  # book/tools/api/reference.py marks those that fit one line
     toc_object_entries_show_parents: hide

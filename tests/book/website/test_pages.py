@@ -11,6 +11,7 @@ from book.tools.editions import Edition
 from book.tools.lessons import lessons, pages
 from book.tools.website.edition_settings import settings_files
 from redislab.i18n.spacing import columns
+from redislab.views.core.links import Link
 from tests.book.conftest import ROOT
 
 pytestmark = [pytest.mark.site, pytest.mark.xdist_group("parsed pages")]
@@ -78,6 +79,8 @@ def test_internal_links_resolve(site, soups):
             path = (site / page).parent / unquote(urlsplit(file).path) if file else site / page
             if not path.exists():
                 broken.append(f"{page}: {target}")
+            elif fragment and path.name == "run.html" and re.match(r"v\d+-", fragment):
+                Link.parse(fragment)  # a shared run, which names no heading
             elif fragment and path.suffix == ".html":
                 known = anchors[path.resolve().relative_to(site.resolve()).as_posix()]
                 if fragment not in known:
