@@ -1,10 +1,11 @@
-"""The course's page leads from each section of the course to a heading of the book."""
+"""The course's page leads from each section of the course to a heading, and to steps to run."""
 
 import re
 
 import pytest
 
 from tests.book.conftest import ROOT
+from tests.book.content.test_shell_steps import blocks_to_run
 from tests.conventions.test_documents import dead_links
 from tests.conventions.test_quotes import markdown
 
@@ -22,6 +23,24 @@ OUTLINE = """
 5
 """
 SECTIONS = OUTLINE.split()
+# Where the course has its reader type commands, ours must include these.
+COMMANDS = {
+    "1.1.1": ["redis-server", "redis-benchmark"],
+    "1.1.3": ["redis-benchmark", "INFO"],
+    "1.2": ["replicaof"],
+    "2.2.1": ["REPLICAOF NO ONE"],
+    "2.3.2.1": ["sentinel monitor", "--sentinel"],
+    "2.3.2.2": ["SENTINEL get-master-addr-by-name"],
+    "2.3.3": ["sentinel auth-pass", "mvn spring-boot:run"],
+    "3.1.1": ["--cluster-enabled yes"],
+    "3.1.2": ["--cluster create"],
+    "3.3.1": ["--cluster reshard"],
+    "3.3.2": ["--cluster del-node", "CLUSTER FAILOVER"],
+    "3.3.3": ["--cluster add-node", "--cluster-slave"],
+    "3.4": ["mvn spring-boot:run"],
+    "4.3.2": ["nutcracker -d"],
+    "4.3.3": ["redis-cli -p 22121"],
+}
 
 
 def test_every_section_or_its_subsections_have_a_row_in_the_courses_order():
@@ -46,6 +65,18 @@ def test_every_link_leads_to_the_lesson_and_heading_that_it_names():
         assert lesson.startswith(f"# {number} "), label
         assert f"## {heading}\n" in lesson, label
         assert anchor == re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
+
+
+def test_every_section_leads_to_shell_steps_that_a_test_runs():
+    steps = {}
+    for section, rest in ROW.findall(MAP):
+        names = re.findall(r"([\w-]+)\.ipynb", rest)
+        blocks = [block for name in names for block in blocks_to_run(name)]
+        blocks += [block for name in names for block in blocks_to_run(name, spring_ending=True)]
+        assert blocks, f"{section} |{rest}"
+        steps[section] = "".join([steps.get(section, ""), *blocks])
+    missing = [(x, each) for x in COMMANDS for each in COMMANDS[x] if each not in steps[x]]
+    assert missing == []
 
 
 def test_every_correction_names_its_section_in_the_courses_order():
