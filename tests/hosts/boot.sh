@@ -31,7 +31,6 @@ done
 ln -s multi-user.target /run/units/default.target
 cat >/run/units/service.d/tests.conf <<'EOF'
 [Service]
-ExecStartPost=+/bin/sh -c 'echo $MAINPID >/run/%N.pid'
 StandardOutput=append:/var/log/services.log
 EOF
 [ ! -e /dev/console ] || mount --bind /dev/null /dev/console

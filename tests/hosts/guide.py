@@ -6,12 +6,12 @@ import shutil
 import sys
 import time
 
+from book.tools.shell_functions import joined
 from tests.book.sections import section_blocks
 from tests.conventions.source_files import ROOT
 from tests.hosts import application
 from tests.hosts.application import TAGS, acknowledged
 from tests.hosts.host import Host
-from tests.procedures.functions import FUNCTIONS
 from tests.waiting import until
 
 PAGE = (ROOT / "book/deploy-on-three-hosts.md").read_text(encoding="utf-8")
@@ -29,10 +29,16 @@ def administer(host: Host, script: str) -> str:
     return host.run(f"source /etc/redis-admin.sh\n{script}", check=False)
 
 
+def role(host: Host, port: int) -> list[str]:
+    """Return how a server's `ROLE` begins, which for a replica is with its master's address."""
+    return administer(host, f"cli $ME:{port} ROLE").split()[:3]
+
+
 class Deployment:
     """Three hosts, and a workstation that also runs the application."""
 
     heading: str
+    server_ports: tuple[int, ...]
     client_ports: tuple[int, ...]
     bus_ports: tuple[int, ...] = ()
 
@@ -41,12 +47,12 @@ class Deployment:
 
     def install(self, product: str) -> None:
         """Run the guide, with only the edits that it asks for."""
-        (self.workstation.home / "redis-functions.sh").write_text(FUNCTIONS)
+        (self.workstation.home / "redis-functions.sh").write_text(joined())
         [script] = blocks("Passwords and certificates")
         self.workstation.run(script.replace("=redis-", f"={product}-"))
         [client] = blocks(self.heading, "python")
         (self.workstation.home / "client.py").write_text(client)
-        script = "".join(blocks("Prepare each host")[:1] + blocks(self.heading)[:1])
+        script = "".join(blocks("Prepare each host") + blocks(self.heading)[:1])
         for host in self.hosts:
             own = (f"{host.address}.crt", f"{host.address}.key")
             for name in ("admin.sh", "redis-functions.sh", "ca.crt", *own):
@@ -64,6 +70,10 @@ class Deployment:
     def after_return(self, host: Host) -> None:
         """Do what the guide asks for once a host is back."""
 
+    def start_empty(self, host: Host, start: str) -> None:
+        """Run the block that starts a former master without its folder, and the steps around it."""
+        raise NotImplementedError
+
     def wait_for(self, expected) -> None:
         """Repeat the check until its output is as expected."""
 
@@ -80,6 +90,7 @@ class Deployment:
 
 class Sentinel(Deployment):
     heading = "Sentinel"
+    server_ports = (6379,)
     client_ports = (6379, 26379)
 
     def check(self) -> str:
@@ -90,10 +101,15 @@ class Sentinel(Deployment):
         servers = re.findall(r"OK 3 usable Sentinels.*\n2\n(.*)", output)
         return sorted(servers) == ["master_link_status:up"] * 2 + ["role:master"]
 
+    def start_empty(self, host: Host, start: str) -> None:
+        [master] = [each for each in self.hosts if "master" in role(each, 6379)]
+        host.run(f"echo replicaof {master.address} 6379 >> /etc/redis/6379.conf\n{start}")
+        assert until(lambda: role(host, 6379)) == ["slave", master.address, "6379"]
+
 
 class Cluster(Deployment):
     heading = "Cluster"
-    client_ports = (7001, 7002)
+    server_ports = client_ports = (7001, 7002)
     bus_ports = (17001, 17002)
 
     def install(self, product: str) -> None:
@@ -113,6 +129,18 @@ class Cluster(Deployment):
         assert not re.search(rf"{host.address}:\d+ master", self.check())
         _, repair = blocks("Check the placement")
         assert administer(host, repair) == "OK\n"
+
+    def start_empty(self, host: Host, start: str) -> None:
+        host.run(f"""{start}
+            source /etc/redis-admin.sh
+            old=$(cli $ME:7002 CLUSTER NODES | awk '/fail/ {{ print $1 }}')
+            for node in {{$HOST1,$HOST2,$HOST3}}:{{7001,7002}}; do
+              [ $node = $ME:7001 ] || cli $node -e CLUSTER FORGET $old
+            done
+            wait_until is_loaded $ME:7001
+            cli $ME:7002 --cluster add-node $ME:7001 $ME:7002 --cluster-slave
+        """)
+        self.after_return(host)
 
 
 def write_times(folder, since):

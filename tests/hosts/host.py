@@ -94,6 +94,10 @@ class Host:
         assert not (check and done.returncode), done.stdout + done.stderr
         return done.stdout
 
+    def main_pid(self, unit: str) -> int:
+        """Return the ID of a service's process, or 0 if it isn't running."""
+        return int(self.run(f"systemctl show -p MainPID --value {unit}"))
+
     def logs(self) -> str:
         paths = sorted(self._disk.glob("var/log/**/*.log"))
         return "".join(f"{path}\n{path.read_text()[-3000:]}" for path in paths)

@@ -43,6 +43,10 @@ stop() {
   while main_pid "$1" >/dev/null; do sleep 0.1; done
 }
 
+if [ "${*:1:4}" = "show -p MainPID --value" ]; then
+  main_pid "$5" || echo 0
+  exit
+fi
 action=$1 is_boot=''
 shift
 if [ "${1-}" = --now ]; then

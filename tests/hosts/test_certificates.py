@@ -1,6 +1,5 @@
 """book/runbooks-certificates.md renews the guide's certificates, in time and too late."""
 
-import re
 import shutil
 
 import pytest
@@ -17,7 +16,6 @@ from tests.hosts.guide import (
     administer,
     wait_for_writes,
 )
-from tests.procedures.shown_commands import check_shown, parse_log, recording_cli
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_8, VALKEY
 from tests.versions.packages import ADVICE_SERVERS
@@ -55,11 +53,12 @@ def test_certificates_are_renewed_before_and_after_they_expire(
     deployment.run_application("write >writes 2>errors & touch writes; echo $! >writer.pid")
     wait_for_writes(workstation.home)
 
-    runs = [server_runs(host) for host in hosts]
+    runs = server_runs(deployment)
+    assert all(runs)
     workstation.run(SIGN)
     check_that_mixed_up_files_are_refused(deployment)
     renew(deployment)
-    assert [server_runs(host) for host in hosts] == runs
+    assert server_runs(deployment) == runs
     deployment.wait_for(deployment.is_ready)
     wait_for_writes(workstation.home)
     workstation.run("kill $(cat writer.pid)")
@@ -78,15 +77,13 @@ def test_certificates_are_renewed_before_and_after_they_expire(
         ping = f"cli $ME:{kind.client_ports[0]} PING 2>&1"
         until(lambda host=host, ping=ping: "certificate verify failed" in administer(host, ping))
     (workstation.home / "ca.key").unlink()
-    assert "Replace the CA" in workstation.run(f"{{ {SIGN} }} 2>&1", check=False)
+    check_that_nothing_is_signed(workstation, "ca.key")
+    workstation.run(REPLACE_CA.replace("-days 3650", "-days 364"))
+    check_that_nothing_is_signed(workstation, "Certificate will expire")
     workstation.run(REPLACE_CA)
     workstation.run(SIGN)
     renew(deployment)
-    page = (ROOT / f"book/runbooks-{kind.heading.lower()}.md").read_text(encoding="utf-8")
-    start = re.search(r"(?ms)^```bash\n(.*?)^```", page)[1]
-    hosts[0].run(
-        f"{start}WAIT_LIMIT={WAIT_S * TIMEOUT_SCALE:.0f}\nwait_until check_{kind.heading.lower()}"
-    )
+    hosts[0].run(f"{RECOGNIZE}WAIT_LIMIT={WAIT_S * TIMEOUT_SCALE:.0f}\nwait_until triage")
     assert int(deployment.run_application("count 1")) == KEYS_PER_MEGABYTE
     assert deployment.run_application("lost").split() == []
 
@@ -100,8 +97,7 @@ def renew(deployment):
     """Follow steps 2 and 3, and check that every node then presents its new certificate."""
     for host in deployment.hosts:
         hand_out(deployment.workstation, host)
-        host.run(f"{RECOGNIZE}{recording_cli('sent')}{LOAD}")
-        check_shown(LOAD, parse_log(host.run("cat sent; rm sent")))
+        host.run(RECOGNIZE + LOAD)
     for host in deployment.hosts:
         if isinstance(deployment, Sentinel):
             host.run(RECOGNIZE + RESTART)
@@ -110,15 +106,22 @@ def renew(deployment):
         assert sorted(host.run(RECOGNIZE).splitlines(keepends=True)) == sorted(expected)
 
 
+def check_that_nothing_is_signed(workstation, reason):
+    files = workstation.run("cat 10.*")
+    assert reason in workstation.run(f"exec 2>&1\n{SIGN}", check=False)
+    assert workstation.run("cat 10.*") == files
+
+
 def check_that_mixed_up_files_are_refused(deployment):
     host, folder = deployment.hosts[0], deployment.workstation.home
     installed = host.run("cat /etc/redis/host.*")
-    for wrong, reason in {"key": "is not the key of", "crt": "for another host"}.items():
+    for wrong, reason in {"key": "is not the key of", "crt": "IP address mismatch"}.items():
         hand_out(deployment.workstation, host)
         shutil.copy(folder / f"{ADDRESSES[1]}.{wrong}", host.home / f"{host.address}.{wrong}")
         assert reason in administer(host, f"exec 2>&1\n{LOAD}")
         assert host.run("cat /etc/redis/host.*") == installed
 
 
-def server_runs(host):
-    return host.run("cat /run/redis-[67]*.pid")
+def server_runs(deployment):
+    ports = deployment.server_ports
+    return [host.main_pid(f"redis-{port}") for host in deployment.hosts for port in ports]

@@ -8,7 +8,7 @@ from tests.waiting import until
 
 pytestmark = pytest.mark.integration
 
-RUNNING = "cat /proc/$(< /run/nap.pid)/cmdline"
+RUNNING = "cat /proc/$(systemctl show -p MainPID --value nap)/cmdline"
 UNIT = """[Service]
 User=root
 ExecStart=/bin/sleep 1000

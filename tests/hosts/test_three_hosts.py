@@ -9,9 +9,12 @@ from tests.hosts.application import KEYS_PER_MEGABYTE, acknowledged
 from tests.hosts.guide import (
     ADDRESSES,
     CLIENT,
+    WAIT_S,
     Cluster,
     Sentinel,
     administer,
+    blocks,
+    role,
     wait_for_writes,
     write_times,
 )
@@ -50,7 +53,7 @@ def test_the_guide_survives_the_loss_of_a_host(
     for host in deployment.hosts[:losses]:
         began = wait_for_writes(folder)
         wait_for_writes(folder)
-        had_master = "master" in administer(host, f"cli $ME:{kind.client_ports[0]} ROLE")
+        had_master = role(host, kind.client_ports[0])[0] == "master"
         before = time.monotonic()
         host.power_off()
         cuts.append((before - TIMEOUT_SCALE, time.monotonic() + TIMEOUT_SCALE))
@@ -74,6 +77,9 @@ def test_the_guide_survives_the_loss_of_a_host(
         return_s = outage(folder, since=resumed)
         record_property(host.address, f"{outcome}, {had_master=}, {return_s=}")
 
+    check_that_a_master_without_its_folder_stays_down(deployment)
+    assert int(deployment.run_application(f"count {megabytes}")) == existing
+
     # The first host has been through a rewrite of its configuration, and a reboot.
     host = deployment.hosts[0]
     assert host.run("systemd-analyze verify /etc/systemd/system/redis-*.service 2>&1") == ""
@@ -94,6 +100,31 @@ def test_the_guide_survives_the_loss_of_a_host(
         for source, ports in allowed.items():
             found = open_ports(source, host, node_ports + EXPORTER_PORTS)
             assert found == set(ports), (command, source.address)
+
+
+def check_that_a_master_without_its_folder_stays_down(deployment):
+    """Empty a master's folder and then remove it, and start the server as the guide says.
+
+    The guide can't use `AssertPathExists=`, which systemd 257 skips when it restarts after a crash.
+    """
+    port = deployment.client_ports[0]
+    host = next(each for each in deployment.hosts if role(each, port)[0] == "master")
+    others = [each for each in deployment.hosts if each is not host]
+    unit, folder = f"redis-{port}", f"/var/lib/redis/{port}"
+    host.run(f"systemctl stop {unit}")
+    for loss in (f"{folder}/*", folder):
+        assert "failed" in host.run(f"rm -r {loss}; ! systemctl restart {unit} 2>&1")
+        assert host.main_pid(unit) == 0
+
+    def is_replaced():
+        time.sleep(1)  # a look starts many processes
+        roles = [role(each, own) for each in others for own in deployment.server_ports]
+        return ["slave", host.address, str(port)] not in roles
+
+    until(is_replaced, deployment.check, WAIT_S)
+    [start] = blocks("A lost data folder")
+    deployment.start_empty(host, f"PORT={port}\n{start}")
+    deployment.wait_for(deployment.is_ready)
 
 
 def listen(host, port):

@@ -11,7 +11,6 @@ from tests.conventions.source_files import ROOT
 from tests.conventions.test_documents import anchors
 from tests.monitoring.programs import PAGE, Program, Prometheus, WebProgram
 from tests.monitoring.promtool import RULES
-from tests.procedures.functions import FUNCTIONS
 from tests.servers import HOST
 from tests.waiting import until
 
@@ -28,10 +27,8 @@ def test_the_rule_links_to_its_runbook():
 
 def server_with_certificate(stack, days):
     server = Program(stack)
-    script = f"{FUNCTIONS}\ncertificate host -days {days}"
-    subprocess.run(
-        ["bash"], input=script.encode(), cwd=server.folder, check=True, capture_output=True
-    )
+    sign = f"openssl req -x509 -nodes -subj /CN=host -days {days} -keyout host.key -out host.crt"
+    subprocess.run(sign.split(), cwd=server.folder, check=True, capture_output=True)
     options = "--tls-cert-file host.crt --tls-key-file host.key --tls-auth-clients no"
     server.command = (
         f"redis-server --bind {HOST} --port 0 --tls-port {server.port} {options}".split()
