@@ -1,4 +1,4 @@
-"""Run the book's production config files (lesson 6.2) with the real programs, on loopback.
+"""Run the stack's files (lesson 6.2) with the real programs, on loopback.
 
 Every host is a folder. It gets each file of the lesson at the path and with the mode that
 book/deploy-the-stack.md gives, and only addresses, paths and passwords are replaced. Two programs
@@ -9,6 +9,7 @@ host's real program.
 import contextlib
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -20,6 +21,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.worlds.real.ports import free_port
+from tests.book.sections import section_blocks
 from tests.conventions.source_files import ROOT
 from tests.waiting import TIMEOUT_SCALE, until
 
@@ -30,6 +32,10 @@ INSTALL_TARGETS = {
     for mode, name, path in re.findall(r"(?m)^install -m (\d+) .*?(\S+) (/\S+)$", DEPLOYMENT_GUIDE)
 }
 """The mode and the destination of each file, by its name."""
+
+[CLIENT_LOOP] = section_blocks(DEPLOYMENT_GUIDE, "Check it")
+KILL_MASTER, SHOW_SHARD = section_blocks(DEPLOYMENT_GUIDE, "Kill a master")
+STOP_PROXY, START_PROXY = section_blocks(DEPLOYMENT_GUIDE, "Kill a proxy")
 
 # Hosts are identified by the last octet of their IP address in the lesson's files.
 PROXY_HOSTS, SENTINEL_HOSTS = (11, 12), (31, 32, 33)
@@ -64,27 +70,9 @@ HOST=$(realpath "$target") exec "$target$command" "$@"
 
 FAKE_SYSTEMCTL = """#!/bin/sh
 cd "$HOST" || exit 1
-case "$1 $2" in
-  "stop redis-server" | "stop redis-sentinel")
-    pid=$(cat redis.pid 2>/dev/null) || exit 0
-    kill "$pid"
-    [ "${3:-}" = --no-block ] && exit 0
-    while [ -e "/proc/$pid/exe" ]; do sleep 0.05; done
-    exec rm redis.pid ;;
-  "is-active redis-server")
-    [ -e redis.pid ] && [ -e "/proc/$(cat redis.pid)/exe" ] && exec echo active
-    rm -f redis.pid
-    echo inactive
-    exit 3 ;;
-  "kill --kill-who=main") kill "$(cat redis.pid)"; exit ;;
-  "start redis-server" | "start redis-sentinel")
-    [ -e redis.pid ] && exit 0
-    file=redis.conf
-    [ "$2" = redis-sentinel ] && file=sentinel.conf
-    setsid "$2" "$HOST/etc/redis/$file" </dev/null >/dev/null 2>&1 &
-    echo $! >redis.pid
-    exit ;;
-  *" nutcracker") ;;
+case "$*" in
+  "kill --signal=KILL redis-server") kill -KILL "$(cat redis.pid)" && exec rm redis.pid; exit 1 ;;
+  "start nutcracker" | "stop nutcracker" | "restart nutcracker") ;;
   *) exit 5 ;;
 esac
 read -r port stats <ports
@@ -206,13 +194,6 @@ class Deployment:
             if host in PROXY_HOSTS:
                 self.run(host, self.folder / "bin/systemctl", "stop", "nutcracker")
                 continue
-            pid_file = self.root(host) / "redis.pid"
-            if pid_file.exists():  # `systemctl` may have started it
-                pid = int(pid_file.read_text())
-                pid_file.unlink()
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(pid, signal.SIGKILL)
-                until(lambda pid=pid: not os.path.exists(f"/proc/{pid}/exe"))  # noqa: PTH110
             if host in self._processes:
                 kill_process_group(self._processes.pop(host))
 
@@ -241,6 +222,17 @@ class Deployment:
     def run(self, host, program, *arguments, **variables):
         """Run a script or program on a host until it exits, and return its `Result`."""
         return Result(self.spawn(host, program, *arguments, **variables))
+
+    def spawn_block(self, host, block, **variables):
+        """Start a command block of the page on a host."""
+        commands = self.with_local_paths(host, block)
+        return self.spawn(host, Path(shutil.which("bash")), "-c", commands, **variables)
+
+    def run_block(self, host, block):
+        """Run a command block of the page that must succeed, and return its output."""
+        result = Result(self.spawn_block(host, block))
+        assert result.ok, result
+        return result.output
 
     def move(self, proxy, shard, server, **variables):
         """Run move-shard.sh on a proxy host to point a shard at another server."""
@@ -312,8 +304,6 @@ class Deployment:
             lambda match: f"{match[1]}{self.ports[int(match[2])]}",
             text,
         )
-        for proxy in PROXY_HOSTS:
-            text = text.replace(f"192.168.200.{proxy}:22121", f"127.0.0.1:{self.ports[proxy]}")
         text = re.sub(r"\b(2?6379|22121)\b", str(self.ports[host]), text)
         text = text.replace("192.168.200.", "127.0.0.").replace("0.0.0.0", "127.0.0.1")
         path = self.path(host, file.name)

@@ -1,4 +1,4 @@
-"""Failure tests of the book's production config files, with real servers, Sentinels and proxies."""
+"""Failure tests of the stack's files, with real servers, Sentinels and proxies."""
 
 import contextlib
 import re
@@ -8,18 +8,20 @@ import pytest
 import redis
 
 from tests.book.stack.deployment import (
+    CLIENT_LOOP,
     KEYS,
+    KILL_MASTER,
     MASTER_HOSTS,
     MASTER_OF_REPLICA,
     NEEDS_PROGRAMS,
     PASSWORD,
     PROXY_HOSTS,
     SENTINEL_HOSTS,
+    SHOW_SHARD,
     Deployment,
     Result,
     kill_process_group,
 )
-from tests.book.stack.runbooks import ACCOUNTS
 from tests.versions.advice import on_every_server
 from tests.waiting import until
 
@@ -118,7 +120,9 @@ class TestConfiguration:
             "ACL SETUSER other": set(),
             "FLUSHALL": set(),
         }
-        users = {user: word for (nodes, user), word in ACCOUNTS.items() if nodes == "servers"}
+        users = dict(
+            re.findall(r"(?m)^user (\w+) on >(\S+)", hosts.path(21, "redis.conf").read_text())
+        )
         assert len(set(users.values())) == len(users) == 5
 
         def may(user, command):
@@ -164,11 +168,59 @@ class TestConfiguration:
                 client.set("key", "value")
 
 
+def kill_a_master_as_the_page_says(hosts):
+    """Check what the page tells readers to expect, and return the new master of shard-1.
+
+    The client uses the first proxy's own address. test_stack_files.py moves the virtual one.
+    """
+    for sentinel in SENTINEL_HOSTS:
+        report = hosts.ask(sentinel, "INFO", "sentinel")
+        shards = [report[f"master{number}"] for number in range(3)]
+        assert {(s["status"], s["slaves"], s["sentinels"]) for s in shards} == {("ok", 2, 3)}
+    output = hosts.folder / "client.log"
+    loop = CLIENT_LOOP.replace("192.168.200.100 -p 22121", f"127.0.0.1 -p {hosts.ports[11]}")
+    client = hosts.spawn_block(33, f"exec >{output}\n{loop}", PASSWORD=PASSWORD)
+
+    def wait_for_line(pattern):
+        """Wait until the client prints another such line, and return the numbers in it."""
+        start = len(output.read_text())
+        line = re.compile(rf"(?m)^{pattern}\n")
+        # After a split vote, the next election is a minute later.
+        found = until(lambda: line.search(output.read_text(), start), output.read_text, seconds=90)
+        return [int(number) for number in found.groups()]
+
+    until(output.exists)
+    counting = r"(\d+) \| (\d+) \| (\d+)"
+    before = wait_for_line(counting)
+    keys = re.findall(r"\(count (\w+)\)", CLIENT_LOOP)
+    assert [hosts.ask(master, "KEYS", "*") for master in MASTER_HOSTS.values()] == [
+        [key] for key in keys
+    ]
+    until(lambda: all(hosts.ask(replica, "DBSIZE") for replica in (24, 27)))
+    hosts.run_block(21, KILL_MASTER)
+    wait_for_line(r"ERR Connection refused \| \d+ \| \d+")
+    after = wait_for_line(counting)
+    assert after[0] > 1, "the replica had the counter"
+    assert after[1] > before[1]
+    kill_process_group(client)
+
+    [promoted] = hosts.routes(11) - {22, 23}
+    assert promoted in (24, 27)
+    for proxy in PROXY_HOSTS:
+        expect_healthy(hosts, proxy)
+        line = "- {}:{}:1 shard-1".format(*hosts.address(promoted))
+        assert hosts.run_block(proxy, SHOW_SHARD).strip() == line
+    return promoted
+
+
 @on_every_server()
-def test_failover_updates_one_proxy_immediately_and_the_other_when_it_returns(hosts):
+def test_failover_updates_the_running_proxies_immediately_and_another_when_it_returns(hosts):
     hosts.start_all()
     for sentinel in SENTINEL_HOSTS:
         hosts.ask(sentinel, "SENTINEL", "DEBUG", "SCRIPT-RETRY-DELAY", 500)  # instead of 30 seconds
+    first = kill_a_master_as_the_page_says(hosts)
+    hosts.kill(21)  # reaps the dead process
+    hosts.start(21)  # as systemd does later
     for key in KEYS:
         hosts.ask(11, "SET", key, key)
     until(lambda: hosts.ask(25, "DBSIZE") == hosts.ask(28, "DBSIZE") == hosts.ask(22, "DBSIZE"))
@@ -177,9 +229,9 @@ def test_failover_updates_one_proxy_immediately_and_the_other_when_it_returns(ho
     hosts.fault(11, "ssh-fails")
     hosts.kill(11, 22)
     # After a split vote, the next election is a minute later.
-    until(lambda: hosts.restarts(12), "the failover did not reach the proxy", seconds=90)
+    until(lambda: hosts.restarts(12) == 2, "the failover did not reach the proxy", seconds=90)
     until(lambda: None not in hosts.routes(12), "the proxy has a dead shard")
-    [promoted] = hosts.routes(12) - {21, 23}
+    [promoted] = hosts.routes(12) - {first, 23}
     assert MASTER_OF_REPLICA[promoted] == 22
     assert [hosts.ask(12, "GET", key) for key in KEYS] == KEYS
     until(lambda: hosts.good_replicas(promoted), "the other replica does not follow")
@@ -195,8 +247,9 @@ def test_failover_updates_one_proxy_immediately_and_the_other_when_it_returns(ho
     # The Sentinels' own retries bring it up to date.
     hosts.repair(11)
     expect_healthy(hosts, 11)
-    assert hosts.routes(11) == {21, promoted, 23}
-    assert [hosts.restarts(proxy) for proxy in PROXY_HOSTS] == [1, 1]
+    assert hosts.routes(11) == {first, promoted, 23}
+    assert [hosts.restarts(proxy) for proxy in PROXY_HOSTS] == [1, 2]  # `start` resets the count
+    until(lambda: hosts.is_replica(21), "the first old master is no replica")
 
 
 class TestMoveShardScript:

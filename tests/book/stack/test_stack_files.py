@@ -1,4 +1,4 @@
-"""The book's production config files are valid, documented, and fit Debian's systemd units.
+"""The stack's files are valid, documented, and fit Debian's systemd units.
 
 test_stack_failures.py runs them.
 """
@@ -20,13 +20,14 @@ from tests.book.stack.deployment import (
     INSTALL_TARGETS,
     PLACEHOLDER,
     STACK_FOLDER,
+    START_PROXY,
+    STOP_PROXY,
     Deployment,
 )
-from tests.book.stack.runbooks import RUNBOOKS
-from tests.conventions.source_files import ROOT
 from tests.namespaces import needs_namespaces
 from tests.prerequisites import needs, skip_or_fail
 from tests.ring.vrrp.network_segment import Segment
+from tests.waiting import TIMEOUT_SCALE
 
 STACK_FILE_NAMES = sorted(file.name for file in STACK_FOLDER.iterdir())
 SHELL_SCRIPT_NAMES = [name for name in STACK_FILE_NAMES if name.endswith(".sh")]
@@ -69,7 +70,7 @@ def test_every_file_with_a_password_is_listed_and_not_world_readable():
         for word in PLACEHOLDER.findall(stack_file_text(name))
     }
     assert found == listed
-    assert {INSTALL_TARGETS[name][0] for _, name in found} == {0o600, 0o640}
+    assert {INSTALL_TARGETS[name][0] for _, name in found} == {0o640}
 
 
 def test_a_crashed_server_stays_down_for_longer_than_a_failover_with_one_failed_election():
@@ -82,17 +83,26 @@ def test_a_crashed_server_stays_down_for_longer_than_a_failover_with_one_failed_
     failover = longest_s("down-after-milliseconds") + 2 * longest_s("failover-timeout")
     assert int(delay) > failover
     assert f"is {failover:g} seconds" in drop_in
-    assert f"{delay} seconds after a process has crashed" in RUNBOOKS
+    assert f"{delay} seconds after the crash" in DEPLOYMENT_GUIDE
 
 
-def test_every_runbook_that_the_script_names_exists():
-    script = stack_file_text("stack-admin.sh")
-    named = re.findall(r"""(?:runbook='|problem ".*" '|See \\?")([A-Z][a-z ]+)""", script)
-    pages = RUNBOOKS + "".join(
-        (ROOT / "book" / page).read_text(encoding="utf-8") for page in ("alerts.md", "runbooks.md")
-    )
-    assert named
-    assert [title for title in named if f"## {title}\n" not in pages] == []
+@pytest.mark.redis
+@pytest.mark.needs("redis-sentinel")
+@pytest.mark.parametrize(
+    ("host", "program", "name"),
+    [(21, "redis-server", "redis.conf"), (31, "redis-sentinel", "sentinel.conf")],
+)
+def test_a_program_notifies_systemd_without_an_option_in_its_unit(host, program, name, tmp_path):
+    """The units of Redis's own APT package have Type=notify, but don't pass --supervised."""
+    debian_unit(program)  # other builds may lack systemd support
+    address = f"redislab-{os.getpid()}"
+    with Deployment(tmp_path) as hosts, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+        systemd.bind(f"\0{address}")
+        systemd.settimeout(20 * TIMEOUT_SCALE)
+        file = hosts.path(host, name)
+        hosts.spawn(host, Path("/usr/bin", program), file, NOTIFY_SOCKET=f"@{address}")
+        messages = iter(lambda: systemd.recv(4096), b"")
+        assert any(b"READY=1" in message for message in messages)
 
 
 @pytest.mark.integration
@@ -136,27 +146,42 @@ def test_keepalived_accepts_its_file(tmp_path):
     assert (done.returncode, done.stderr) == (0, "")
 
 
-@pytest.mark.integration
-def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_path):
-    needs_namespaces("keepalived")
+@pytest.mark.redis
+@pytest.mark.nutcracker
+def test_keepalived_prefers_a_current_proxy_to_a_stale_one_and_leaves_a_stopped_one(tmp_path):
+    needs_namespaces("keepalived", "nsenter")
     first, second = "192.168.200.11", "192.168.200.12"
-    files = {}
-    for address, priority in ((first, 150), (second, 100)):
-        # Each host has a network namespace of its own, so a file stands for the proxy's state.
-        check = tmp_path / f"{address}.sh"
-        check.write_text(f'#!/bin/sh\n[ "$1" = --allow-stale ] || [ ! -e {check}.stale ]\n')
-        check.chmod(0o755)
-        text = re.sub(r"script_user .*", "script_user root", stack_file_text("keepalived.conf"))
-        text = text.replace("/usr/local/bin/check-proxy.sh", str(check))
-        files[address] = text.replace("priority 150", f"priority {priority}")
-    (tmp_path / f"{first}.sh.stale").touch()
-    with Segment(tmp_path, files) as segment:
-        segment.wait_for(second, 100)
-        assert 150 not in [message.priority for _, _, message, _ in segment.advertisements()]
-        (tmp_path / f"{second}.sh.stale").touch()
-        segment.wait_for(first, 90, since=time.monotonic())
-        (tmp_path / f"{first}.sh.stale").unlink()
-        segment.wait_for(first, 150)
+    with Deployment(tmp_path) as hosts:
+        hosts.start(21, 11, 12)
+        files = {}
+        for host, address, priority in ((11, first, 150), (12, second, 100)):
+            # Each keepalived has a network namespace of its own, and the proxies are in ours.
+            # There are no Sentinels, so a file stands for a missed failover.
+            real_check = f"nsenter -t {os.getpid()} -n {hosts.path(host, 'check-proxy.sh')}"
+            check = tmp_path / f"{address}.sh"
+            check.write_text(
+                f'#!/bin/sh\n[ "$1" = --allow-stale ] && exec {real_check} "$1"\n'
+                f"[ ! -e {check}.stale ]\n"
+            )
+            check.chmod(0o755)
+            text = re.sub(r"script_user .*", "script_user root", stack_file_text("keepalived.conf"))
+            text = text.replace("/usr/local/bin/check-proxy.sh", str(check))
+            files[address] = text.replace("priority 150", f"priority {priority}")
+        (tmp_path / f"{first}.sh.stale").touch()
+        with Segment(tmp_path, files) as segment:
+            segment.wait_for(second, 100)
+            assert 150 not in [message.priority for _, _, message, _ in segment.advertisements()]
+            (tmp_path / f"{second}.sh.stale").touch()
+            segment.wait_for(first, 90, since=time.monotonic())
+            (tmp_path / f"{first}.sh.stale").unlink()
+            (tmp_path / f"{second}.sh.stale").unlink()
+            segment.wait_for(first, 150)
+
+            # The page's last steps. Only the host with the address sends advertisements.
+            hosts.run_block(11, STOP_PROXY)
+            segment.wait_for(second, 100, since=time.monotonic())
+            hosts.run_block(11, START_PROXY)
+            segment.wait_for(first, 150, since=time.monotonic())
 
 
 @pytest.mark.integration

@@ -35,7 +35,6 @@ def readers(name: str, file: Path) -> list[list[str | Path]]:
         "sentinel.conf": [[Path("redis-sentinel"), file]],
         "nutcracker.yml": [[Path("/bin/sh"), "-c", f"{before_start} {file}"]],
         "sentinels.env": [["ask-sentinels.sh", "shard-1"], ["sync-shards.sh"]],
-        "admin.env": [["stack-admin.sh", "status"]],
     }[name]
 
 
