@@ -1,4 +1,4 @@
-"""Link the shell functions in Bash blocks to their source, and mark the Redis commands shown there.
+"""Link the shell functions in Bash blocks to their source.
 
 This adds only tags to the highlighted HTML, so a copy button still copies the plain block.
 """
@@ -15,13 +15,12 @@ from sphinx.application import Sphinx
 from book.tools.generated.function_sources import FUNCTIONS_PAGE, anchor
 from book.tools.shell_code import calls, definitions
 
-RUNBOOKS = "book/runbooks"
+OPERATORS_PAGES = ("book/routine-tasks", "book/runbooks-", "book/what-can-go-wrong")
 """How the names of the pages begin on which inline code gets links too."""
 
 _BLOCK = re.compile(
     r'(?s)(<div class="highlight-bash [^>]*><div class="highlight"><pre>)(.*?</pre>)'
 )
-_SHOWN = re.compile(r'<span class="c1">(# [\w-]+&gt; )([^<]*)</span>')
 # Code in a link or a heading is matched as part of it, and so left alone.
 _INLINE = re.compile(r"(?s)<(a|h\d)\b.*?</\1>|(<code\b.*?</code>)")
 # In prose, a plain word such as `master` or `slots` means the function only with an argument.
@@ -38,8 +37,7 @@ def with_links(html: str, links: Mapping[str, str], *, in_prose: bool) -> str:
     """Return a page's HTML, given each function's address. `in_prose` includes inline code."""
 
     def change_block(found: re.Match[str]) -> str:
-        marked = r'<span class="lab-shown"><span class="lab-shown-prompt">\1</span>\2</span>'
-        return found[1] + _SHOWN.sub(marked, _link_calls(found[2], links))
+        return found[1] + _link_calls(found[2], links)
 
     def change_inline(found: re.Match[str]) -> str:
         if not found[2] or _COMMON_WORD.match(unescape(re.sub(r"<[^>]*>", "", found[2]))):
@@ -90,4 +88,4 @@ def _change_page(
     names = definitions(source.read_text(encoding="utf-8")) if source else {}
     address = app.builder.get_relative_uri(page, FUNCTIONS_PAGE)
     links = {name: f"{address}#{anchor(name)}" for name in names}
-    context["body"] = with_links(context["body"], links, in_prose=page.startswith(RUNBOOKS))
+    context["body"] = with_links(context["body"], links, in_prose=page.startswith(OPERATORS_PAGES))

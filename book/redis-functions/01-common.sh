@@ -18,28 +18,14 @@ sentinel() { ADMIN_USER='' ADMIN_PASSWORD=${SENTINEL_PASSWORD-} cli "$@"; }
 # info_field NODE NAME: print one field of INFO.
 info_field() { cli "${1:?}" INFO | tr -d '\r' | sed -n "s/^${2:?}://p" | grep .; }
 
-# server_answers NODE: the server is up, even if it is still loading.
-server_answers() { CLI_LIMIT=5 info_field "$1" run_id &> /dev/null; }
-
-# check_rdb FILE: have the installed version read a snapshot, and print its report.
-check_rdb() { "${CLI%cli}check-rdb" "${1:?}" 2>&1; }
-
 # ---- Wait, or stop ----
 
-# refuse REASON: say why a procedure can't go on, and fail.
+# refuse REASON: say why a step can't go on, and fail.
 refuse() { echo "Stopped: $*" >&2; return 1; }
-
-# problem_line WHAT TITLE: print one finding of a check, with the runbook that fixes it.
-problem_line() { echo "PROBLEM: $1. See \"$2\"."; }
 
 # require_address VALUE: refuse anything but one HOST:PORT.
 require_address() {
-  [[ ${1-} =~ ^[A-Za-z0-9_.-]+:[0-9]+$ ]] || refuse "\"${1-}\" is not an address of the form HOST:PORT. Nothing has changed."
-}
-
-# require_plain_password PASSWORD: refuse a password that a configuration file or a command line could garble.
-require_plain_password() {
-  [[ ${1-} =~ ^[A-Za-z0-9_+/=.-]+$ ]] || refuse "a password needs letters, digits or _ + / = . -, and nothing else. Nothing has changed."
+  [[ ${1-} =~ ^[A-Za-z0-9_.-]+:[0-9]+$ ]] || refuse "\"${1-}\" is not an address of the form HOST:PORT."
 }
 
 # wait_until COMMAND: repeat a command until it succeeds, for at most WAIT_LIMIT seconds.
@@ -72,4 +58,37 @@ is_replica() { has_field "$1" role slave; }
 # After a full sync, a replica refuses to stop until it has rewritten its AOF.
 has_no_rewrite() { has_field "$1" aof_rewrite_scheduled 0 && has_field "$1" aof_rewrite_in_progress 0; }
 is_synced() { has_field "$1" master_link_status up && has_no_rewrite "$1"; }
-accepts_writes() { cli "${1:?}" -e SET runbook:check 1 EX 60; }
+
+# accepts_writes NODE: a server refuses an empty SETRANGE as it would a SET, but stores nothing.
+accepts_writes() { cli "${1:?}" -e SETRANGE runbook:check 0 ''; }
+
+# ---- Report a problem ----
+
+# problem_line WHAT TITLE: print one finding of a check, with the section of the book that explains it.
+problem_line() { echo "PROBLEM: $1. See $(section "$2")."; }
+
+# section TITLE: print a section's title, and its address on the book's website.
+section() {
+  local page anchor=${1,,}
+  case $1 in
+    'Check the deployment' | 'Planned switchover') page=routine-tasks ;;
+    'Redis is slow' | 'A replica never finishes its sync' | 'An OOM kill or a failed fork' | 'Two masters' | TILT)
+      page=runbooks-troubleshooting ;;
+    'Rejected commands' | 'Too many clients') page=alerts ;;
+    'Renew certificates') page=runbooks-certificates ;;
+    *) page=what-can-go-wrong ;;
+  esac
+  echo "\"$1\" (book/$page.html#${anchor// /-})"
+}
+
+# redirect_if_quorum_lost: copy the problems on standard input. Without a quorum, none may lead to "A crash",
+# because starting a missing node can then wipe the others.
+redirect_if_quorum_lost() {
+  local problems
+  problems=$(cat)
+  if [[ $problems = *'so no replica can be elected'* ]]; then
+    problems=${problems//"$(section "A crash")"/"$(section "Lost quorum")"}
+    problems=${problems//'can be elected.'/'can be elected. Read this before you start a missing host.'}
+  fi
+  echo "$problems"
+}

@@ -15,7 +15,7 @@ triage() {
   for node in "${examined[@]}"; do require_address "$node" || return; done
   facts=$(triage_nodes "${examined[@]}")
   fact_lines node
-  facts+=$'\n'$(triage_together; triage_deployment; triage_settings; triage_risks)
+  facts+=$'\n'$(triage_together; triage_deployment; triage_risks)
   problems=$(awk '/^PROBLEM/ && !seen[$0]++' <<< "$facts" | grep -vFf <(fact_lines explains)) || true
   problems=$(redirect_if_quorum_lost <<< "$problems")
   checked=$(fact_lines checked | awk '!seen[$0]++ { printf "; %s", $0 }')
@@ -23,22 +23,9 @@ triage() {
   [ "$problems" ] || { echo "OK: found no problem. Checked $checked"; return; }
   echo "$problems"
   [[ $facts != *'gave no answer in'* ]] || echo 'NOTE: a silent node may only be cut off, and still take writes.' \
-    'Run triage on its host before you repair the network. If both sides have a master, see "Two masters".'
+    'Run triage on its host before you repair the network. If both sides have a master, see' "$(section "Two masters")."
   echo "Checked $checked"
   return 1
-}
-
-# redirect_if_quorum_lost: copy the problems on standard input. Without a quorum, none may lead to "A crash",
-# which starts the missing node, because that can wipe the others.
-redirect_if_quorum_lost() {
-  local problems
-  problems=$(cat)
-  if [[ $problems = *'so no replica can be elected'* || $problems = *'a promotion by hand'* ]]; then
-    problems=${problems//'See "A crash"'/'See "Lost quorum"'}
-    problems=${problems//'can be elected.'/'can be elected. Keep the missing hosts off or unreachable.'}
-    problems=${problems//'by hand.'/'by hand. Keep the missing hosts off or unreachable.'}
-  fi
-  echo "$problems"
 }
 
 # fact_lines WORD: print the rest of each line of `facts` that begins with this word.
@@ -66,7 +53,7 @@ triage_nodes() {
 
 # triage_deployment: run the deployment's own check on the nodes in `facts`.
 triage_deployment() {
-  local SERVERS SENTINELS SEED_NODE S='' check='' replies
+  local SERVERS SENTINELS SEED_NODE S='' check='' problems
   SERVERS=$(fact_lines server | xargs) SENTINELS=$(fact_lines sentinel | xargs)
   SEED_NODE=$(fact_lines cluster | sed -n 1p)
   if [ "$SERVERS" ] && grep -qx 'needs sentinel_problems' <<< "$facts"; then
@@ -76,31 +63,17 @@ triage_deployment() {
     check=server_problems
     echo "checked replication and writes, but no Sentinel's quorum"
   fi
-  [ -z "$check" ] || (
-    # The check's test write becomes an empty SETRANGE, which a server refuses like a SET, but which stores nothing.
-    # shellcheck disable=SC2317,SC2329
-    accepts_writes() { grep -qxF "unwritable $1" <<< "$facts" || cli "$1" -e SETRANGE runbook:check 0 ''; }
-    "$check"
-  ) || problem_line "$check broke off" "Check the deployment"
+  [ -z "$check" ] || UNWRITABLE=$(fact_lines unwritable | xargs) "$check" ||
+    problem_line "$check broke off" "Check the deployment"
   [ "$SEED_NODE" ] || return 0
   echo "checked the Cluster's nodes, slots and replicas"
-  if ! replies=$(cluster_problems); then
-    grep ^PROBLEM <<< "$replies" || problem_line "cluster_problems broke off" "Check the deployment"
+  if ! problems=$(cluster_problems); then
+    grep ^PROBLEM <<< "$problems" || problem_line "cluster_problems broke off" "Check the deployment"
   elif ! grep -q ^unwritable <<< "$facts"; then
     echo "checked writes to 50 slots"
-    replies=$(printf 'SETRANGE runbook:%s 0 ""\n' {1..50} | cli "$SEED_NODE" -c 2>&1 || echo 'no answer')
-    replies=$(grep -vE '^[0-9]*$|Redirected' <<< "$replies" | sed -n 1p)
-    [ -z "$replies" ] || problem_line "a write to the Cluster failed ($replies)" "Rejected commands"
+    try_writes || true
   fi
 } 2> /dev/null
-
-# triage_settings: report temporary settings of the nodes in `facts`. triage drops the lines that it has already.
-triage_settings() {
-  local nodes
-  mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^(master|replica)/ { print $1 }')
-  leftover_settings "${nodes[@]}"
-  ((${#nodes[@]} == 0)) || echo "checked the settings that runbooks change temporarily"
-}
 
 # triage_risks: report what would break a failover of the nodes in `facts`.
 triage_risks() {
@@ -143,7 +116,7 @@ triage_silence() {
     # With TLS, a full server hangs up without a word, and redis-cli may die of SIGPIPE.
     *"max number of clients"* | *SSL_connect* | *"reset by peer"* | *closed* | 141:*)
       problem_line "$1 hangs up, because it is full, or only one side uses TLS" "Too many clients" ;;
-    124:*) problem_line "$1 gave no answer in $CLI_LIMIT s. If its process is alive, see \"Redis is slow\"" "A crash" ;;
+    124:*) problem_line "$1 gave no answer in $CLI_LIMIT s. If its process is alive, see $(section "Redis is slow")" "A crash" ;;
     *)
       problem_line "$1 gives no answer ($3)" "A crash"
       ! was_oom_killed "$1" || problem_line "$1 was killed for lack of memory" "An OOM kill or a failed fork" ;;
@@ -257,23 +230,6 @@ paused_clients() {
     match($0, / cmd=[^ ]*/); print "paused: " $2 substr($0, RSTART, RLENGTH) }'
 }
 
-# save_setting NODE NAME VALUE...: change a server's settings, now and in its file.
-save_setting() { cli "${1:?}" -e CONFIG SET "${@:2}" && cli "$1" -e CONFIG REWRITE; }
-
-# limit_memory NODE SIZE: set and save maxmemory, unless the server would evict keys to get below it.
-limit_memory() {
-  local bytes used policy
-  require_address "${1-}" || return
-  [[ ${2-} =~ ^([1-9][0-9]*)([mg])b$ ]] || refuse "give the limit in mb or gb, as in 2gb. Nothing has changed." || return
-  bytes=$((BASH_REMATCH[1] << 20))
-  [ "${BASH_REMATCH[2]}" = m ] || bytes=$((bytes << 10))
-  used=$(info_field "$1" used_memory) && policy=$(info_field "$1" maxmemory_policy) || return
-  ((used < bytes)) || [ "$policy" = noeviction ] ||
-    refuse "$1 holds $((used >> 20)) MB, so $policy would evict keys to fit into $2. Nothing has changed." || return
-  save_setting "$1" maxmemory "$2" > /dev/null && has_field "$1" maxmemory "$bytes" &&
-    echo "OK: $1 has a maxmemory of $2, and holds $((used >> 20)) MB."
-}
-
 # has_saved NODE: no snapshot is running, and the last one succeeded.
 has_saved() { has_field "$1" rdb_bgsave_in_progress 0 && has_field "$1" rdb_last_bgsave_status ok; }
 
@@ -281,4 +237,4 @@ has_saved() { has_field "$1" rdb_bgsave_in_progress 0 && has_field "$1" rdb_last
 has_rewritten() { has_no_rewrite "$1" && has_field "$1" aof_last_bgrewrite_status ok; }
 
 # has_left_tilt SENTINEL: the Sentinel answers, and is not in TILT mode.
-has_left_tilt() { ADMIN_PASSWORD=${SENTINEL_PASSWORD-} has_field "$1" sentinel_tilt 0; }
+has_left_tilt() { ADMIN_USER='' ADMIN_PASSWORD=${SENTINEL_PASSWORD-} has_field "$1" sentinel_tilt 0; }

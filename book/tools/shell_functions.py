@@ -21,7 +21,7 @@ LINES_MAX = 400
 
 _HEADER = """\
 # shellcheck shell=bash
-# The Bash functions of redislab's deployment guide and runbooks.
+# redislab's Bash functions, which check a deployment and back it up. They only read.
 # Install this file as /etc/redis-functions.sh, and load it with `source`, which changes nothing.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 

@@ -164,8 +164,7 @@ class _Translator:
 
     def _comments(self, language: str, lines: Sequence[Line]) -> None:
         if sign := _COMMENT_SIGNS.get(language):
-            # A comment with a prompt, such as `# replica> REPLICAOF NO ONE`, is code.
-            comment = re.compile(rf"(?:^\s*|\s\s|; ){sign} (?![\w-]+> )(.*)")
+            comment = re.compile(rf"(?:^\s*|\s\s|; ){sign} (.*)")
             self._matches(comment, lines, COMMENT)
 
     def _matches(self, pattern: re.Pattern[str], lines: Sequence[Line], context: str = "") -> None:

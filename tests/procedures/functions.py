@@ -1,4 +1,4 @@
-"""The shell functions that the guide installs and the runbooks load."""
+"""The shell functions that the guide installs."""
 
 from book.tools.shell_functions import joined
 

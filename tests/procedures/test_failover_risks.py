@@ -5,8 +5,7 @@ import re
 import pytest
 
 from tests.prerequisites import needs
-from tests.procedures.functions import FUNCTIONS
-from tests.procedures.troubleshooting import PASSWORD, new_host
+from tests.procedures.troubleshooting import PASSWORD, in_a_cluster, new_host, with_sentinel
 from tests.servers import HOST
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
 from tests.versions.packages import programs_folder
@@ -16,13 +15,6 @@ pytestmark = pytest.mark.integration
 
 CHEAP = "tests/procedures/test_failover_risks.py::test_every_check_fails_on_each_risk"
 STRICT = "set -euo pipefail; "
-NOT_OF_A_DEPLOYMENT = {
-    "a file": "check_rdb check_certificate check_backup",
-    "a version that it is given": "check_version check_new_version check_old_version",
-}
-CHECKS = {"triage", *re.findall(r"(?m)^(check_\w+)\(\)", FUNCTIONS)} - set(
-    " ".join(NOT_OF_A_DEPLOYMENT.values()).split()
-)
 
 
 @pytest.fixture
@@ -39,11 +31,11 @@ def old_program():
 
 
 def problems(host, script, **variables):
-    """Run a script, and return the text and the runbook of each problem."""
+    """Run a script, and return the text and the section of each problem."""
     output = host.run(script, **variables)
     assert PASSWORD not in output
     assert "secret" not in output
-    found = re.findall(r'(?m)^PROBLEM: (.*)\. See "(.*)"\.$', output)
+    found = re.findall(r'(?m)^PROBLEM: (.*)\. See "(.*)" \(\S+\)\.$', output)
     assert len(found) == output.count("PROBLEM"), output
     return found
 
@@ -68,69 +60,42 @@ def reporting_version(node, version):
     """
 
 
-def with_sentinel(host):
-    master = host.server(certificate(host, 31))
-    replica = host.replica(master)
-    variables = {"SERVERS": f"{master} {replica}", "SENTINELS": host.sentinel(master)}
-    return master, replica, variables
-
-
-def in_a_cluster(host):
-    settings = ("cluster-enabled yes", "tls-cluster yes", "cluster-node-timeout 60000")
-    master, replica = host.server(*settings), host.server(*settings)
-    master.call("CLUSTER ADDSLOTSRANGE 0 16383")
-    master.call(f"CLUSTER MEET {HOST} {replica.port}")
-    until(lambda: "OK" in host.run(f"cli {replica} CLUSTER REPLICATE $(id_of {master})"))
-    return master, replica, {"SEED_NODE": master}
-
-
 @on_every_server()
 @pytest.mark.parametrize("deploy", [with_sentinel, in_a_cluster])
 def test_every_check_fails_on_each_risk(host, deploy):
     master, replica, variables = deploy(host)
-    checks = {"triage", "check_cluster"} if deploy is in_a_cluster else CHECKS - {"check_cluster"}
+    own = ["check_cluster"] if deploy is in_a_cluster else ["check_replication", "check_sentinel"]
+    checks = ["triage", *own]
+    master.call(f"CONFIG SET {certificate(host, 31)}")
 
     def assert_each_fails(title, text, before=""):
         for check in checks:
             found = problems(host, f"{before}{check}", status=1, **variables)
             assert [each for _, each in found] == [title], (check, found)
             assert text in found[0][0]
-        return found[0][0]
 
     for check in checks:
         assert problems(host, f"wait_until {check}", **variables) == []
 
     older = reporting_version(replica, "redis_version:6.2.0")
-    upgrade = "Rolling upgrade" if deploy is in_a_cluster else "Upgrade"
-    assert_each_fails(upgrade, f"(redis 6.2 on {replica}; ", older)
+    assert_each_fails("Upgrade", f"(redis 6.2 on {replica}; ", older)
+    for check in own:
+        host.run(f"{older}{STRICT}{check} --upgrading", **variables)
 
     master.call("CONFIG SET masterauth old-secret")
-    problem = assert_each_fails("Change a password", f"masterauth of {master},")
-    host.run(problem.partition("run: ")[2])
+    assert_each_fails("Change a password", f"masterauth of {master} ")
+    master.call(f"CONFIG SET masterauth {PASSWORD}")
 
     replica.call(f"CONFIG SET {certificate(host, 29)}")
     assert_each_fails("Renew certificates", f"certificate of {replica} ")
 
 
 @on_every_server()
-def test_an_upgrade_may_mix_releases_but_no_switchover_starts_with_a_wrong_masterauth(host):
+def test_the_patches_of_one_release_may_be_mixed(host):
     master, replica, variables = with_sentinel(host)
-    older = reporting_version(replica, "redis_version:6.2.0")
-    host.run(f"{older}{STRICT}wait_until check_sentinel --upgrading", **variables)
-    product, version = host.run(f"running_version {master}").split()
-    patched = reporting_version(replica, f"{product}_version:{version}99")
-    host.run(f"{patched}{STRICT}check_replication", **variables)
-
-    master.call("CONFIG SET masterauth old-secret")
-    for step in (
-        "require_healthy check_sentinel --upgrading",
-        "require_healthy check_replication --upgrading",
-        f"prefer {replica}",
-        f"swap_roles {master} {replica}",
-    ):
-        ((_, title),) = problems(host, step, status=1, **variables)
-        assert title == "Change a password"
-    assert (master.field("role"), replica.field("slave_priority")) == ("master", 100)
+    product = "valkey" if master.field("valkey_version") else "redis"
+    patched = reporting_version(replica, f"{product}_version:{master.field(f'{product}_version')}9")
+    host.run(f"{patched}{STRICT}wait_until check_replication", **variables)
 
 
 @pytest.mark.exhaustive(repeats=CHEAP)

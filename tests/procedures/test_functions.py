@@ -1,4 +1,4 @@
-"""The runbooks share one file of functions, and a wait that gives up stops its block."""
+"""The pages share one file of functions, and a wait that gives up stops its block."""
 
 import json
 import re
@@ -12,7 +12,10 @@ from book.tools.shell_code import calls, definitions
 from tests.conventions.source_files import ROOT
 from tests.procedures.functions import FUNCTIONS
 
-PAGES = {path.name: path.read_text(encoding="utf-8") for path in ROOT.glob("book/runbooks*.md")}
+PAGES = {
+    name: (ROOT / "book" / name).read_text(encoding="utf-8")
+    for name in ("routine-tasks.md", "runbooks-troubleshooting.md")
+}
 DEFINITION = re.compile(r"(?m)^(\w+)\(\) ")
 LIBRARY = definitions(FUNCTIONS)
 
@@ -136,7 +139,7 @@ def code_for_readers() -> Iterator[str]:
     for path in sorted(ROOT.glob("book/*.md")):
         text = path.read_text(encoding="utf-8")
         yield from block.findall(text)
-        if path.name.startswith(("runbooks", "deploy")):
+        if path.name.startswith(("routine", "runbooks", "deploy", "what-can")):
             yield from re.findall(r"(?<!`)`([^`\n]+)`", block.sub("", text))
     for path in ROOT.glob("notebooks/*/*.ipynb"):
         for cell in json.loads(path.read_text(encoding="utf-8"))["cells"]:
@@ -149,11 +152,10 @@ def called_by(code: str) -> set[str]:
 
 
 def test_a_page_reaches_every_function() -> None:
-    scripts = [path.read_text(encoding="utf-8") for path in ROOT.glob("notebooks/*/stack/*.sh")]
-    reached = list(set().union(*map(called_by, [*code_for_readers(), *scripts])))
+    reached = list(set().union(*map(called_by, code_for_readers())))
     for name in reached:
         reached += called_by(LIBRARY[name]).difference(reached)
-    assert len(reached) > 100
+    assert len(reached) > 40
     assert sorted(set(LIBRARY).difference(reached)) == []
 
 
@@ -163,7 +165,7 @@ def test_every_function_that_is_called_is_defined() -> None:
     for code in [*LIBRARY.values(), *(x for page in PAGES for x in blocks(page))]:
         names = set(re.findall(r"\b[a-z]+(?:_[a-z]+)+\b", code))
         found |= {call[0] for call in calls(code, names) if starts_a_command(call)}
-    assert len(found) > 100
+    assert len(found) > 40
     assert found - set(LIBRARY) == set()
 
 
@@ -172,3 +174,30 @@ def starts_a_command(call) -> bool:
     return bool(
         re.search(r"(?:^|[;&|!]|\{ |(?<!\()\((?!\()|\b(?:then|else|do|wait_until))\s*$", before)
     )
+
+
+def test_every_problem_names_a_heading_and_its_address():
+    assert FUNCTIONS.count('"PROBLEM: ') == 1  # in problem_line
+    code = re.sub(r"(?m)^ *#.*", "", FUNCTIONS).replace("\\\n", "")
+    title = r' +"([A-Z][\w ]+|\$\w+)"(?= *(?:[;)}]|>&2|$))'
+    reports = re.findall(rf"(?m)\b(?:problem_line|unwritable) \".*\"{title}", code)
+    assert len(reports) == len(re.findall(r'\b(?:problem_line|unwritable) "', code))
+    others = re.findall(r'(?:\(section |title=)"([A-Z][\w ]+)"', code)
+    titles = {each for each in (*reports, *others) if each not in {"$3", "$title"}}
+    assert len(titles) > 15
+    for each in titles:
+        line = bash(f"{FUNCTIONS}problem_line it '{each}'").stdout
+        found = re.fullmatch(rf'PROBLEM: it\. See "{each}" \((.+)\.html#(.+)\)\.\n', line)
+        assert found, line
+        text = (ROOT / f"{found[1]}.md").read_text(encoding="utf-8")
+        assert re.search(rf"(?mi)^#+ {each}$", text), line
+        assert found[2] == each.lower().replace(" ", "-")
+
+
+@pytest.mark.parametrize(
+    "call", ["check_cluster", "slots_are_stable", "nodes_agree", "back_up_cluster backup"]
+)
+def test_a_dead_seed_node_is_the_only_problem_reported(call):
+    done = bash(f"{FUNCTIONS}cli() {{ false; }}; SEED_NODE=dead:7001; {call}")
+    assert done.returncode
+    assert re.fullmatch(r"PROBLEM: dead:7001 .* set SEED_NODE .*\n", done.stdout + done.stderr)

@@ -1,4 +1,4 @@
-"""`triage` names the runbook for each real failure, and the page's commands repair it.
+"""`triage` names the section for each real failure, and the page's commands repair it.
 
 A real OOM kill needs cgroup v1.
 """
@@ -18,9 +18,7 @@ import pytest
 import redis
 
 from redislab.worlds.real.ports import free_port
-from tests.conventions.source_files import ROOT
 from tests.prerequisites import needs, skip_or_fail
-from tests.procedures.functions import FUNCTIONS
 from tests.procedures.troubleshooting import (
     FORK,
     PAGE,
@@ -65,19 +63,6 @@ def send_without_waiting(node, command):
 # ---- triage ----
 
 
-def test_every_title_that_triage_names_is_a_heading():
-    source = (ROOT / "book/redis-functions/03-triage.sh").read_text(encoding="utf-8")
-    assert "PROBLEM: " not in source
-    source = FUNCTIONS  # triage also runs the deployments' checks
-    named = set(
-        re.findall(r'(?:see \\"|(?:problem_line|unwritable) .*" \\?\s*")([A-Z][\w ]+)\\?"', source)
-    )
-    pages = [*ROOT.glob("book/runbooks*.md"), ROOT / "book/alerts.md"]
-    text = "".join(page.read_text(encoding="utf-8") for page in pages)
-    assert {SLOW, SYNC, FORK, TWO_MASTERS, CRASH, CERTIFICATES} <= named
-    assert {title for title in named if not re.search(rf"(?mi)^#+ {title}$", text)} == set()
-
-
 @on_every_server()
 def test_triage_finds_the_nodes_and_says_why_one_is_silent(host):
     assert "name the nodes" in host.run("triage", status=1)
@@ -104,7 +89,7 @@ def test_triage_finds_the_nodes_and_says_why_one_is_silent(host):
     assert host.triage() == {CRASH}
     assert ["NOREPLICAS" in line for line in host.problems] == [True]
     master.call("CONFIG SET min-replicas-to-write 0")
-    replica.call("CONFIG SET replica-priority 0")
+    replica.call("CONFIG SET replica-priority 1")
     assert host.triage() == {"Planned switchover"}
     replica.call("CONFIG SET replica-priority 100")
     assert (master.field("rdb_changes_since_last_save"), master.client.dbsize()) == (0, 0)
@@ -179,6 +164,10 @@ def test_triage_tells_full_memory_from_a_full_cache(host):
 # ---- Redis is slow ----
 
 FIND_STALLS, CLEAR_STALLS = block("slow_commands"), block("SLOWLOG RESET")
+
+
+def fix(host, node, text):
+    host.run(f"{inline(text)} && {inline('REWRITE')}", FAULTY_NODE=node)
 
 
 def clear_stalls(host, node, **variables):
@@ -275,7 +264,7 @@ def test_a_slow_fork_is_recognized(host):
     assert host.triage(SLOW_MS="") == {SLOW}
     found = re.search(r"latest_fork_usec:(\d+)", host.run(FIND_STALLS, FAULTY_NODE=node))
     assert int(found[1]) >= 200_000
-    host.run(inline("save ''"), FAULTY_NODE=node)
+    fix(host, node, "save ''")
     assert 'save ""' in node.config.read_text()
     clear_stalls(host, node, SLOW_MS="")
 
@@ -303,8 +292,8 @@ def recognize_sync(host, replica, text, in_log_of=None, also=()):
     until(lambda: text in host.run(script, FAULTY_NODE=replica), (in_log_of or replica).last_lines)
 
 
-def fix_sync(host, replica, fix):
-    host.run(f"{FIND_SYNC}\n{inline(fix)}", FAULTY_NODE=replica)
+def fix_sync(host, replica, text):
+    host.run(f"{FIND_SYNC}\n{inline(text)} && {inline('REWRITE')}", FAULTY_NODE=replica)
 
 
 def check_that_sync_finishes(host, master, replica):
@@ -327,7 +316,7 @@ def test_a_sync_that_overflows_the_output_buffer(host):
     until(overflows, master.last_lines)
     recognize_sync(host, replica, "overcoming of output buffer limits", in_log_of=master)
     fix_sync(host, replica, "client-output-buffer-limit")
-    assert "replica 1gb 0 0" in master.config.read_text()
+    assert str(2**30) in str(master.client.config_get("client-output-buffer-limit"))
 
     def sync_again():
         # The child keeps the delay that it was forked with.
@@ -511,13 +500,8 @@ def test_an_oom_kill_of_the_server(host):
     assert host.triage() == ({CRASH, FORK} if is_known else {CRASH})
 
     node.start()
-    limit = block("limit_memory")
-    node.call("CONFIG SET maxmemory-policy allkeys-lru")
-    store(node, 30, 100_000)
-    for slip in ("32", "2mb", ""):
-        assert "Stopped" in host.run(limit, FAULTY_NODE=node, MEMORY_LIMIT=slip, status=1)
-    assert node.field("evicted_keys") == 0
-    node.call("CONFIG SET maxmemory-policy noeviction")
+    assert "maxmemory_policy:noeviction" in host.run(block("used_memory_human"), FAULTY_NODE=node)
+    limit = f"{inline('SET maxmemory')} && {inline('REWRITE')}"
     host.run(limit, FAULTY_NODE=node, MEMORY_LIMIT="32mb")
     assert host.triage() == set()
     node.stop()
@@ -529,49 +513,19 @@ def test_an_oom_kill_of_the_server(host):
 
 # ---- Two masters ----
 
-STOP_LOSER, REJOIN = block("stop_loser"), block("rejoin_loser")
-RELEASED_REJOIN = REJOIN.replace(" winner-is-copied", "")
 
-
-def resolve(host, winner, loser, repair=lambda: None, rejoin=REJOIN, **variables):
-    """Write to both masters, and follow the steps."""
+def diverge(host, winner, loser):
+    """Write to both masters, and back up the loser, as the page advises."""
     for node, key in ((winner, "kept"), (loser, "lost")):
         until(lambda n=node, k=key: "OK" in host.run(f"cli {n} SET {k} yes"))
     assert TWO_MASTERS in host.triage(), host.report
+    host.run(f"back_up {loser} {host.folder}/loser.rdb")
 
-    copied = host.run(block("safety_copy"), WINNER=winner)
-    assert "Stopped" in host.run(STOP_LOSER, LOSER=winner, WINNER=winner, status=1)
-    nodes = {"LOSER": loser, "WINNER": winner, **variables}
-    assert "Stopped" in host.run(STOP_LOSER, **nodes, ME="another-host", status=1)
-    assert "Stopped" in host.run(f"require_loser {loser} {winner} {winner.port}", status=1)
-    assert "Stopped" in host.run(REJOIN, **nodes, LOSER_COPY=host.folder, status=1)
-    saved = host.run(STOP_LOSER, **nodes).split()[-1]
-    loser.process.wait()
-    config = loser.config.read_text()
-    absent = f"{HOST}:{free_port()}"
-    assert "Stopped" in host.run(REJOIN, LOSER=loser, WINNER=absent, LOSER_COPY=saved, status=1)
-    (loser.data / "newer.aof").touch()
-    assert "may lack writes" in host.run(REJOIN, **nodes, LOSER_COPY=saved, status=1)
-    (loser.data / "newer.aof").unlink()
-    assert loser.config.read_text() == config
 
-    repair()
-    refused = host.run(
-        RELEASED_REJOIN, **nodes, LOSER_COPY=saved, SAFETY_DIR=loser.config, status=1
-    )
-    assert "Stopped: no safety copy" in refused
-    host.run(f"server_answers {loser}", status=1)
-    rejoined = host.run(rejoin, **nodes, LOSER_COPY=saved)
-    assert (f"Copied {winner}: 1 keys" in rejoined) == (rejoin == RELEASED_REJOIN)
-    assert f"OK: {loser} is in sync with {winner}" in rejoined
-    host.wait_for_triage()
-    assert host.run(f"cli {loser} KEYS '*'").split() == ["kept"]
-    assert "replicaof" not in winner.config.read_text()
-
-    assert host.run(f"echo GET lost | {block('read_copy')}", LOSER_COPY=saved) == "yes\n"
-    assert host.run(re.search("read_copy .*", copied)[0] + " GET kept") == "yes\n"
-    assert "put back 1 keys" in host.run(block("put_back"), **nodes, LOSER_COPY=saved)
-    assert winner.client.get("lost") == b"yes"
+def assert_only_the_backup_has_the_lost_write(host, loser):
+    loser.wait_for_field("master_link_status", "up")
+    assert loser.client.keys() == [b"kept"]
+    assert b"lost" in (host.folder / "loser.rdb").read_bytes()
 
 
 @on_every_server()
@@ -579,9 +533,10 @@ def test_two_masters_after_a_failover_by_hand(host):
     old = host.server("appendonly yes")
     new = host.replica(old)
     new.wait_for_field("master_link_status", "up")
-    assert "Stopped" in host.run(STOP_LOSER, LOSER=new, WINNER=old, status=1)
     new.call("REPLICAOF NO ONE")
-    resolve(host, new, old, rejoin=RELEASED_REJOIN)
+    diverge(host, new, old)
+    old.call(f"REPLICAOF {HOST} {new.port}")
+    assert_only_the_backup_has_the_lost_write(host, old)
 
 
 @on_every_server()
@@ -609,18 +564,12 @@ def test_two_masters_under_sentinel(host):
         words = host.run(inline("SENTINEL MASTER"), S=each).splitlines()
         views.append(dict(zip(words[::2], words[1::2], strict=True)))
     assert max(views, key=lambda view: int(view["config-epoch"]))["port"] == str(new.port)
-    stale.stop()
-    stale.config.unlink()
-    swapped = host.run(STOP_LOSER, LOSER=new, WINNER=old, SENTINELS=sentinel, status=1)
-    assert "it is the winner" in swapped
+    diverge(host, new, old)
 
-    # The loser's own Sentinel, as a forced failover leaves it. Only its file and service matter.
-    own, calls = host.folder / "etc/redis/own-sentinel", host.folder / "etc/redis/calls"
-    monitor = f"sentinel monitor mymaster {HOST} {{}} 2\n"
-    own.write_text(f"{monitor.format(old.port)}sentinel config-epoch mymaster 9\n")
-    resolve(host, new, old, SENTINELS=sentinel)
-    assert own.read_text() == monitor.format(new.port)
-    assert calls.read_text().split() == ["stop", "stop", "start"]
+    for each in (sentinel, stale):
+        each.call("SENTINEL DEBUG publish-period 200")
+    old.call(f"ACL SETUSER {user.removeprefix('user ')}")
+    assert_only_the_backup_has_the_lost_write(host, old)
 
 
 @on_every_server()
@@ -648,10 +597,9 @@ def test_two_masters_in_a_cluster(host):
         )
 
     assert epoch(new) > epoch(old)
-    assert "higher epoch" in host.run(STOP_LOSER, LOSER=new, WINNER=old, status=1)
-    resolve(
-        host, new, old, lambda: old.configure(f"tls-ca-cert-file {host.folder}/etc/redis/ca.crt")
-    )
+    diverge(host, new, old)
+    old.call(f"CONFIG SET tls-ca-cert-file {host.folder}/etc/redis/ca.crt")
+    assert_only_the_backup_has_the_lost_write(host, old)
 
 
 @on_every_server()
@@ -661,7 +609,6 @@ def test_the_masters_of_different_slots_are_no_problem_but_an_open_slot_is(host)
     second.call("CLUSTER ADDSLOTSRANGE 1000 1999 2001 16383")
     first.call(f"CLUSTER MEET {HOST} {second.port}")
     host.wait_for_triage("Add a node")  # they have no replicas
-    assert "none of the loser's slots" in host.run(STOP_LOSER, LOSER=first, WINNER=second, status=1)
     host.run(f"cli {first} -e CLUSTER SETSLOT 2000 MIGRATING $(id_of {second})")
     assert host.triage() == {"Add a node", "Close an open slot"}
 

@@ -15,7 +15,6 @@ from tests.procedures.replication import (
     wait_for_sync,
     wait_for_writes,
 )
-from tests.procedures.sentinel import LESSON_TIMES
 from tests.versions.advice import on_every_server
 
 pytestmark = pytest.mark.redis
@@ -71,7 +70,7 @@ def test_a_failover_without_a_timeout_pauses_writes_until_it_is_aborted():
 
 @on_every_server()
 def test_requiring_as_many_replicas_as_there_are_loses_writes_in_a_switchover():
-    with SentinelLab("redis", replicas=2, **LESSON_TIMES) as lab:
+    with SentinelLab("redis", replicas=2, down_after_ms=5000, failover_timeout_ms=10_000) as lab:
         old = lab.master
         writer = lab.writer(rate=10)
         for replica in lab.replicas:

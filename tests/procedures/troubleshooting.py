@@ -23,7 +23,6 @@ from tests.book.content.error_page import log_section_of
 from tests.conventions.source_files import ROOT
 from tests.prerequisites import needs
 from tests.procedures.functions import FUNCTIONS
-from tests.procedures.shown_commands import check_shown, recording_cli, take_log
 from tests.servers import HOST
 from tests.waiting import TIMEOUT_SCALE, until
 
@@ -36,12 +35,7 @@ TIMEOUT_S = round(60 * TIMEOUT_SCALE)
 _SHELL = f"""
 ME={HOST} HOST1={HOST} ADMIN_PASSWORD={PASSWORD} SENTINEL_PASSWORD={SENTINEL_PASSWORD}
 CLI_LIMIT={TIMEOUT_S} WAIT_LIMIT={TIMEOUT_S} WAIT_INTERVAL=0.2
-SAFETY_DIR=/var/lib/redis/copies
 SLOW_MS=1000000   # a busy machine can make any command slow
-systemctl() {{
-  if [ "$2" = redis-26379 ]; then echo "$1" >> /etc/redis/calls; return; fi
-  [ "$1" = stop ] || "$SERVER" "/etc/redis/${{2#redis-}}.conf" --daemonize yes
-}}
 """
 
 
@@ -130,10 +124,14 @@ class Host:
         self.folder, self.cleanup = folder, cleanup
         for path in ("etc/redis", "var/log/redis", "var/lib/redis"):
             (folder / path).mkdir(parents=True)
-        cleanup.callback(self._kill_daemons)
         self.run(f"""
-            cd /etc/redis && certificate ca -addext keyUsage=critical,keyCertSign &&
-              host_certificates {HOST} && certificate stranger
+            sign() {{
+              openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 \\
+                -subj "/CN=$1" -keyout "$1.key" -out "$1.crt" "${{@:2}}"
+            }}
+            cd /etc/redis && sign ca -addext keyUsage=critical,keyCertSign && sign stranger &&
+              sign {HOST} -CA ca.crt -CAkey ca.key \\
+                -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:{HOST}
         """)
 
     def server(self, *settings, command=()):
@@ -168,11 +166,9 @@ class Host:
 
     def run(self, script, *, status=0, **variables):
         """Run a script after the page's variables, and return all that it prints."""
-        log = self.folder / "sent"
-        lines = [FUNCTIONS, _SHELL, recording_cli(log)]
+        lines = [FUNCTIONS, _SHELL]
         lines += [f"{name}='{value}'" for name, value in variables.items()]
         text = "\n".join([*lines, block("FAULTY_PORT="), script]).replace("< 26379", "< 20000")
-        text = text.replace("/26379.conf", "/own-sentinel")  # a name that triage doesn't look for
         text = re.sub(r"(?<!\w)/(etc|var/log|var/lib)/redis\b", rf"{self.folder}\g<0>", text)
         file = self.folder / "script.sh"  # the functions are too long for an argument
         file.write_text(text, encoding="utf-8")
@@ -185,13 +181,10 @@ class Host:
             check=False,
         )
         assert status in (None, done.returncode), done.stdout
-        sent = take_log(log)
-        if script in BLOCKS and done.returncode == 0:
-            check_shown(script, sent)
         return done.stdout
 
     def triage(self, *nodes, **variables):
-        """Return the runbooks that `triage` names. Its output is in `report` and `problems`."""
+        """Return the sections that `triage` names. Its output is in `report` and `problems`."""
         script = f"triage {' '.join(map(str, nodes))}; echo status $?"
         self.report = self.run(script, **variables)
         version, *lines, checked, status = self.report.splitlines()
@@ -218,18 +211,11 @@ class Host:
             f"tls-cert-file {certificates}/{HOST}.crt",
             f"tls-key-file {certificates}/{HOST}.key",
             f"tls-ca-cert-file {certificates}/ca.crt",
-            *("tls-auth-clients no", "tls-replication yes", f"pidfile {node.data}/pid"),
+            *("tls-auth-clients no", "tls-replication yes"),
             *(f"dir {node.data}", f"logfile {node.log}"),
             f"user default on >{password} ~* &* +@all",
         )
         return node
-
-    def _kill_daemons(self):
-        for file in self.folder.rglob("pid"):
-            with contextlib.suppress(psutil.Error, FileNotFoundError, ValueError):
-                process = psutil.Process(int(file.read_text()))
-                if Path(process.cwd()).is_relative_to(self.folder):
-                    process.kill()
 
 
 @contextlib.contextmanager
@@ -243,6 +229,23 @@ def new_host():
         contextlib.ExitStack() as cleanup,
     ):
         yield Host(Path(folder), cleanup)
+
+
+def with_sentinel(host, *settings):
+    """Start a master, a replica and a Sentinel. Return the servers, and the checks' variables."""
+    master = host.server(*settings)
+    replica = host.replica(master)
+    return master, replica, {"SERVERS": f"{master} {replica}", "SENTINELS": host.sentinel(master)}
+
+
+def in_a_cluster(host):
+    """Start a Cluster of one shard. Return its servers, and the check's variables."""
+    settings = ("cluster-enabled yes", "tls-cluster yes", "cluster-node-timeout 60000")
+    master, replica = host.server(*settings), host.server(*settings)
+    master.call("CLUSTER ADDSLOTSRANGE 0 16383")
+    master.call(f"CLUSTER MEET {HOST} {replica.port}")
+    until(lambda: "OK" in host.run(f"cli {replica} CLUSTER REPLICATE $(id_of {master})"))
+    return master, replica, {"SEED_NODE": master}
 
 
 def store(node, count, size):

@@ -1,4 +1,4 @@
-"""Generate the page with the source of the runbooks' shell functions, one section for each.
+"""Generate the page with the source of the shell functions, one section for each.
 
 `book/extensions/shell_blocks.py` links the functions' names on all pages to it.
 """
@@ -9,16 +9,15 @@ from book.tools.shell_code import definitions
 from book.tools.shell_functions import source_code
 
 FUNCTIONS_PAGE = "book/runbook-functions"
-FUNCTIONS_TITLE = "The Runbooks' Functions"
+FUNCTIONS_TITLE = "The Shell Functions"
 
 _INTRODUCTION = f"""\
 # {FUNCTIONS_TITLE}
 
-This is the source of every Bash function that the runbooks and the deployment guide call. Read a
-function to see what a step checks and sends, or to adapt it to your own hosts.
+This is the source of the Bash functions that [check a deployment and back it up](routine-tasks.md).
+Read a function to see what it sends, or to adapt it to your own hosts.
 
-To run them, install [`redis-functions.sh`](redis-functions.sh), which has the same code. A
-`# Destroys:` line marks a function that deletes or overwrites data."""
+To run them, install [`redis-functions.sh`](redis-functions.sh), which has the same code."""
 
 _HEADING = re.compile(r"(?m)^# ---- (.+) ----$")
 

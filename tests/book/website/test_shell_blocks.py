@@ -9,15 +9,13 @@ from book.extensions.shell_blocks import with_links
 from book.tools.generated.function_sources import FUNCTIONS_PAGE, anchor, functions_page
 from book.tools.shell_functions import source_code
 from book.tools.website.search_index import page_sections
-from redislab.i18n.markdown import translate_markdown
 
 NAMES = re.findall(r"(?m)^(\w+)\(\)", source_code())
 LINKS = {name: f"#{name}" for name in NAMES}
 BLOCK = """\
-# On the master, after hand_over
-# master> FAILOVER TO 10.0.0.2 6379
-wait_until is_master "$(master)" && echo 'then hand_over' <(nodes master)
-stack-admin.sh servers <<EOF
+# On the master, after check_sentinel
+wait_until is_master "$(master)" && echo 'then check_sentinel' <(nodes master)
+admin.sh slots <<EOF
 sentinel monitor mymaster
 EOF
 CLI_LIMIT=5 cli "$is_master" PING
@@ -35,12 +33,11 @@ def test_a_block_links_its_calls_and_keeps_its_text() -> None:
     assert linked(html) == ["wait_until", "is_master", "master", "nodes", "cli"]
     soup = BeautifulSoup(html, "html.parser")
     assert [pre.get_text() for pre in soup.select("pre")] == [BLOCK]
-    assert [line.get_text() for line in soup.select(".lab-shown")] == [BLOCK.splitlines()[1]]
 
 
 def test_inline_code_is_linked_only_where_it_names_a_function() -> None:
     html = """<code>triage</code> <code>master</code> <code>sentinel monitor</code>
-        <code>sentinel &quot;$S&quot; PING</code> <a href="a.html"><code>hand_over</code></a>"""
+        <code>sentinel &quot;$S&quot; PING</code> <a href="a.html"><code>back_up</code></a>"""
     assert linked(with_links(html, LINKS, in_prose=True)) == ["triage", "sentinel"]
     assert with_links(html, LINKS, in_prose=False) == html
 
@@ -55,10 +52,5 @@ def test_the_page_has_all_source_code_and_an_anchor_for_each_function() -> None:
 
 def test_the_search_has_only_the_introduction_of_the_page() -> None:
     html = "<article><section><h1>A</h1><section><h2>B</h2>c</section></section></article>"
-    assert len(page_sections(html, "book/runbooks")) == 2
+    assert len(page_sections(html, "book/routine-tasks")) == 2
     assert len(page_sections(html, FUNCTIONS_PAGE)) == 1
-
-
-def test_other_comments_are_translated_but_shown_commands_are_not() -> None:
-    page = "```bash\n# {0}\n# replica> REPLICAOF NO ONE\n# replica> SAVE   # {0}\n```\n"
-    assert translate_markdown(page.format("First"), lambda *_: "首先") == page.format("首先")

@@ -33,42 +33,10 @@ slots() {
 # each_slot: turn the slot ranges on standard input into one slot per line.
 each_slot() { tr ' ' '\n' | awk -F- '/^[0-9-]+$/ { for (s = $1; s <= $NF; s++) print s }'; }
 
-# claimed_by NODE: print the slots that a node claims.
-claimed_by() { own_line "$1" | cut -d' ' -f9- | each_slot; }
-
 # covers_each_slot_once: the slot map on standard input has no gap and no overlap.
 covers_each_slot_once() { [ "$(each_slot | sort | uniq -c | grep -c '^ *1 ')" = 16384 ]; }
 
-# keys_in_slot NODE SLOT [COUNT]: print up to COUNT keys, or 100, quoted as redis-cli reads them.
-keys_in_slot() { cli "$1" --no-raw CLUSTER GETKEYSINSLOT "$2" "${3:-100}" | grep -o '".*"'; }
-
-# version_of NODE: print the product and its version, such as redis-7.0.15 or valkey-9.1.0.
-version_of() { running_version "${1:?}" | tr ' ' - | grep .; }
-
-# migrations: print the node, ID, state and slots of each running or recent atomic migration.
-migrations() {
-  local node
-  for node in $(nodes master); do
-    # A server knows at most one of the two commands.
-    { cli "$node" CLUSTER MIGRATION STATUS ALL; cli "$node" CLUSTER GETSLOTMIGRATIONS; } |
-      awk -v node="$node" '
-        field ~ /^(id|name)$/ { id = $0 }
-        field ~ /^(slots|slot_ranges)$/ { slots = $0 }
-        field == "state" { print node, id, $0, slots }
-        { field = $0 }'
-  done
-}
-
 # ---- Cluster: conditions to wait for ----
-
-# has_state_ok NODE: the node serves requests.
-has_state_ok() { cli "${1:?}" CLUSTER INFO | grep -q cluster_state:ok; }
-
-# all_have_state_ok: every node that is up serves requests.
-all_have_state_ok() {
-  local node
-  for node in "${SEED_NODE:?}" $(nodes); do has_state_ok "$node" || { echo "$node is not ok"; return 1; }; done
-}
 
 # sees_as ROLE NODE OBSERVER...: each observer lists the node at its address, as a healthy master or slave.
 sees_as() {
@@ -155,13 +123,15 @@ no_migration_runs() {
   local CLI_LIMIT=5 node running
   seed_answers || return
   running=$(
-    migrations | awk '$3 !~ /^(completed|success|cancell?ed|failed)$/ { print $1 }'
-    for node in $(nodes master); do   # Redis retries an import that has failed
-      cli "$node" CLUSTER INFO | grep -q 'slot_migration_active_tasks:[1-9]' && echo "$node"
+    for node in $(nodes master); do
+      # Redis counts its migrations, including a failed import that it will retry. Valkey lists them.
+      { cli "$node" CLUSTER INFO; cli "$node" CLUSTER GETSLOTMIGRATIONS; } | awk -v node="$node" '
+        /slot_migration_active_tasks:[1-9]/ || (last == "state" && !/^(success|cancell?ed|failed)$/) { print node }
+        { last = $0 }'
     done
   )
   [ "$running" ] || return 0
-  problem_line "an atomic migration is running on $(sort -u <<< "$running" | xargs)" "Atomic migrations"
+  problem_line "an atomic migration is running on $(sort -u <<< "$running" | xargs)" "Rebalance"
   return 1
 }
 
@@ -177,25 +147,6 @@ slots_are_stable() {
     status=1
   done
   no_migration_runs 2> /dev/null && return $status
-}
-
-# no_stray_keys: no master has keys of another's slot, as an abandoned migration leaves them.
-no_stray_keys() {
-  local node used slot status=0
-  seed_answers || return
-  for node in $(nodes master); do
-    [ "$(cli "$node" DBSIZE)" != 0 ] || continue
-    # Redis 8.8 counts no keys in another master's slot, but DBSIZE includes them.
-    used=$(cli "$node" EVAL_RO "local used, left = {}, redis.call('DBSIZE') for slot = 0, 16383 do \
-      local keys = redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) left = left - keys \
-      if keys > 0 then used[#used + 1] = slot end end if left > 0 then used[#used + 1] = 'unknown' end return used" 0)
-    ! grep '[A-Z]' <<< "$used" || return
-    for slot in $(grep -vxFf <(claimed_by "$node") <<< "$used" | xargs); do
-      problem_line "$node has stray keys in slot $slot" "Close an open slot"
-      status=1
-    done
-  done
-  return $status
 }
 
 # masters_have_replicas: every replica is connected, and every master with slots has one.
@@ -229,7 +180,7 @@ nodes_agree() {
   return 1
 }
 
-# cluster_is_whole: run the checks that an upgrade depends on, and print every problem.
+# cluster_is_whole: print every problem of the nodes, the slots and the replicas.
 cluster_is_whole() {
   local status=0
   seed_answers || return
@@ -239,13 +190,14 @@ cluster_is_whole() {
   return $status
 }
 
-# try_writes: write 50 keys, which spread over the masters and expire after a minute.
+# try_writes: try an empty write, which stores nothing, in 50 slots that spread over the masters.
 try_writes() {
   local replies
-  seed_answers || return
-  replies=$(printf 'SET runbook:%s 1 EX 60\n' {1..50} | CLI_LIMIT=30 cli "${SEED_NODE:?}" -c 2>&1 | grep -v Redirected | sort -u)
-  echo "writes: $replies"
-  [ "$replies" = OK ]
+  replies=$(printf 'SETRANGE runbook:%s 0 ""\n' {1..50} | CLI_LIMIT=30 cli "${SEED_NODE:?}" -c 2>&1) || true
+  [ "$(grep -cxE '[0-9]+' <<< "$replies")" != 50 ] || return 0
+  replies=$(grep -m 1 -vE '^[0-9]*$|Redirected' <<< "$replies") || replies='no answer'
+  problem_line "a write to the Cluster failed ($replies)" "Rejected commands"
+  return 1
 }
 
 # cluster_problems: print what is wrong with the nodes, slots and replicas, and fail if anything is.
@@ -256,28 +208,15 @@ cluster_problems() {
   return 1
 }
 
-# check_cluster: print each problem with the runbook that helps, or else what was checked.
+# check_cluster [--upgrading]: print each problem with the section that explains it, or else what was checked.
 check_cluster() {
   local status=0 up problems
   seed_answers || return
   problems=$(cluster_problems) || status=1
   mapfile -t up < <(CLI_LIMIT=5 nodes)
-  problems+=$'\n'$(SENTINELS='' failover_risks "${up[@]}"; leftover_settings "${up[@]}")
+  problems+=$'\n'$(SENTINELS='' failover_risks "$@" "${up[@]}")
   ! redirect_if_quorum_lost <<< "$problems" | grep . && ((status == 0)) || return 1
-  try_writes || { problem_line "writes fail with the error above" "Rejected commands"; return 1; }
+  try_writes || return
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \
-    "each master has a connected replica, no temporary setting is left, and 50 writes succeeded. Your keys and the placement weren't checked."
-}
-
-# check_version VERSION: every node is up, and runs this version, as version_of prints it.
-check_version() {
-  local CLI_LIMIT=5 node version status=0
-  [[ ${1-} =~ ^(redis|valkey)-[0-9] ]] || refuse "name a version, as in: check_version redis-7.0.15" || return
-  all_up || return
-  for node in $(nodes); do
-    version=$(version_of "$node")
-    [ "$version" = "$1" ] ||
-      { problem_line "$node runs $version, not $1. Correct its ExecStart, and run systemctl daemon-reload" "Rolling upgrade"; status=1; }
-  done
-  ((status == 0)) && echo "OK: all $(nodes | wc -l) nodes run $1: $(nodes | xargs)"
+    "each master has a connected replica, and 50 slots accept writes. Your keys and the placement weren't checked."
 }

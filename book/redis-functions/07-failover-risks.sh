@@ -3,7 +3,7 @@
 # failover_risks [--upgrading] SERVER...: print such problems of these servers and SENTINELS. Silent nodes are skipped.
 # With --upgrading, the nodes may run different releases.
 failover_risks() {
-  local CLI_LIMIT=2 node client info version versions='' upgrade=Upgrade answering=() is_upgrading=''
+  local CLI_LIMIT=2 node client info version versions='' answering=() is_upgrading=''
   [ "${1-}" != --upgrading ] || { is_upgrading=yes; shift; }
   for node in "$@" ${SENTINELS-}; do
     if [[ " $* " = *" $node "* ]]; then client=cli; else client=sentinel; fi
@@ -14,13 +14,12 @@ failover_risks() {
     version=$(sed -nE 's/^(redis|valkey)_version:([0-9]+\.[0-9]+).*/\1 \2/p' <<< "$info" | tail -n 1)
     [ "$version" ] || continue
     versions+="$version $node"$'\n'
-    [[ $info != *_mode:cluster* ]] || upgrade='Rolling upgrade'
     [ "$client" = sentinel ] || answering+=("$node")
   done
   versions=$(printf %s "$versions" | sort -V | awk '
     $1 $2 != last { printf "%s%s %s on", (NR > 1 ? "; " : ""), $1, $2; last = $1 $2 } { printf " %s", $3 }')
   [[ $is_upgrading || $versions != *';'* ]] ||
-    problem_line "the nodes run different releases ($versions). Finish the upgrade, because an older server may not load a newer one's data" "$upgrade"
+    problem_line "the nodes run different releases ($versions). Finish the upgrade, because an older server may not load a newer one's data" "Upgrade"
   masterauth_problems "${answering[@]}"
   return 0
 }
@@ -36,7 +35,7 @@ certificate_problem() {
 
 # masterauth_problems SERVER...: print each server that couldn't log in to one of the others, since a failover can swap any roles.
 masterauth_problems() {
-  local node other settings user masterauth hash fix
+  local node other settings user masterauth hash
   local -A users_of=()
   (($# > 1)) || return 0
   for node; do users_of[$node]=$(cli "$node" ACL LIST 2> /dev/null | grep '^user ') || true; done
@@ -51,17 +50,10 @@ masterauth_problems() {
         break
       fi
       ! accepts_login "$user" "$hash" <<< "${users_of[$other]}" || continue
-      fix="run: save_setting $node masterauth \"\$ADMIN_PASSWORD\""
-      [ "${user:-default}" = default ] || fix="check the user $user there, and give its password to: save_setting $node masterauth"
-      problem_line "$other would reject the masterauth of $node, so $node can't sync from it. To fix that, $fix" "Change a password"
+      problem_line "$other would reject the masterauth of $node for the user ${user:-default}, so $node can't sync from it" "Change a password"
       break
     done
   done
-}
-
-# require_masterauth SERVER...: refuse unless each of these that answers could sync from each of the others.
-require_masterauth() {
-  ! CLI_LIMIT=2 masterauth_problems "$@" | grep . || refuse "a replica couldn't sync after the switchover. Nothing has changed."
 }
 
 # accepts_login MASTERUSER HASH: the ACL LIST on standard input lets in a replica whose masterauth has this SHA-256 hash.

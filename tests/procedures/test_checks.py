@@ -1,14 +1,12 @@
-"""`check_sentinel` names each fault, and the runbook that fixes it."""
+"""The checks name each fault, and the section that explains it."""
 
 import re
 
 import pytest
 
-from tests.conventions.source_files import ROOT
-from tests.procedures.functions import FUNCTIONS
+from tests.procedures.deployments import operated_cluster, operated_sentinels
 from tests.procedures.lab_shell import address, wait
 from tests.procedures.replication import send
-from tests.procedures.sentinel import assert_refused, check, operated, section
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.timeout(600)]
 
@@ -16,16 +14,15 @@ pytestmark = [pytest.mark.end_to_end, pytest.mark.timeout(600)]
 def assert_problem(shell, text, title):
     ok, output = shell.run("check_sentinel")
     assert not ok
-    assert re.search(rf'(?m)^PROBLEM: .*{text}.*See "{title}"\.$', output), output
+    assert re.search(rf'(?m)^PROBLEM: .*{text}.*See "{title}" \S+\.$', output), output
 
 
 def test_the_check_finds_faults_of_the_servers():
-    with operated("sim", 0) as (lab, shell):
+    with operated_sentinels("sim") as (lab, shell):
         master, replica, _ = lab.servers
-        for priority in (0, 1):
-            send(lab, replica, f"CONFIG SET replica-priority {priority}")
-            assert_problem(shell, f"has priority {priority}", "Planned switchover")
-        assert_refused(shell, section("Upgrade")[0], "fix these problems", on=master)
+        send(lab, replica, "CONFIG SET replica-priority 1 min-replicas-to-write 99")
+        assert_problem(shell, "has replica-priority 1", "Planned switchover")
+        assert_problem(shell, "has min-replicas-to-write 99", "Change a setting")
         send(lab, master, "CONFIG SET maxmemory 1")
         assert_problem(shell, "a write .* failed .*OOM", "Rejected commands")
         send(lab, replica, "CONFIG SET masterauth wrong", "CLIENT KILL TYPE master")
@@ -39,25 +36,22 @@ def test_the_check_finds_faults_of_the_servers():
 
 
 def test_the_check_finds_faults_of_the_sentinels():
-    with operated("sim", 0) as (lab, shell):
+    with operated_sentinels("sim") as (lab, shell):
         first, second, third = lab.sentinels
         lab.kill(first)
         assert_problem(shell, f"the Sentinel {address(first)} is down", "A crash")
-        shell.set(PASSWORD="new")
-        for block in section("Change a password")[:-1]:
-            assert_refused(shell, block, "doesn't answer")
-        assert all("#" not in lab.cli("ACL LIST", node) for node in (*lab.servers, second))
         shell.set(SENTINELS=[second, third])
         assert_problem(shell, "remembers dead nodes", "Replace a host")
-        shell.step(section("Replace a host")[1])
         lab.kill(second)
         wait(lab, lambda _: "NOQUORUM" in lab.cli("SENTINEL CKQUORUM mymaster", third))
-        assert_problem(shell, "reaches no majority.* Keep the missing hosts off", "Lost quorum")
+        assert_problem(
+            shell, "reaches no majority.* before you start a missing host", "Lost quorum"
+        )
         assert "A crash" not in shell.run("check_sentinel")[1]
 
 
 def test_the_check_finds_sentinels_that_are_in_tilt_or_disagree():
-    with operated("sim", 0) as (lab, shell):
+    with operated_sentinels("sim") as (lab, shell):
         sentinel, replica = lab.sentinels[0], lab.servers[1]
         lab.pause(sentinel)
         lab.run_for(3)
@@ -65,7 +59,7 @@ def test_the_check_finds_sentinels_that_are_in_tilt_or_disagree():
         lab.run_for(1)
         assert_problem(shell, "is in TILT mode", "TILT")
         lab.run_for(30)
-        check(lab, shell)
+        shell.step("wait_until check_sentinel")
         send(lab, sentinel, "SENTINEL SET mymaster quorum 4")
         assert_problem(shell, "fewer Sentinels than its quorum", "Change a setting")
         monitor = f"SENTINEL MONITOR mymaster {replica.host} {replica.port} 2"
@@ -73,16 +67,24 @@ def test_the_check_finds_sentinels_that_are_in_tilt_or_disagree():
         assert_problem(shell, "the Sentinels disagree", "Two masters")
 
 
-def test_the_check_finds_what_lost_quorum_leaves_behind():
-    with operated("sim", 0) as (lab, shell):
-        send(lab, lab.master, "CONFIG SET min-replicas-to-write 0")
-        assert_problem(shell, "min-replicas-to-write 0", "Lost quorum")
+def test_the_check_finds_faults_of_a_cluster():
+    def advice():
+        ok, output = shell.run("check_cluster")
+        assert not ok
+        return re.findall(r'(?m)^PROBLEM: (\w+).*?See "(.*?)"', output)
 
-
-def test_every_problem_names_a_section_that_exists():
-    titles = set(re.findall(r'(?:problem_line ".*" |title=)"([A-Z][\w ]+)"', FUNCTIONS))
-    pages = [*ROOT.glob("book/runbooks*.md"), ROOT / "book/alerts.md"]
-    text = "".join(page.read_text(encoding="utf-8") for page in pages)
-    assert len(titles) > 5
-    page_titles = {page.read_text(encoding="utf-8").split("\n")[0][2:] for page in pages}
-    assert titles <= {*re.findall(r"(?m)^##+ (.*)", text), *map(str.capitalize, page_titles)}
+    with operated_cluster("sim", masters=2) as (lab, shell):
+        shell.set(SEED_NODE=lab.find("redis-2"))
+        send(lab, "redis-1", "CONFIG SET min-replicas-to-write 2")
+        assert advice() == [("a", "Rejected commands")]
+        send(lab, "redis-1", f"CLUSTER SETSLOT 0 MIGRATING {lab.id_of('redis-2')}")
+        assert advice() == [("slot", "Close an open slot")]
+        send(lab, "redis-1", "CLUSTER SETSLOT 0 STABLE")
+        lab.kill("redis-3")
+        assert [title for _, title in advice()] == ["A crash", "Add a node"]
+        lab.kill("redis-1")
+        found = advice()
+        assert {("some", "Lost quorum"), ("1", "Lost quorum"), ("the", "Lost quorum")} <= {*found}
+        assert "A crash" not in dict(found).values()
+        lab.kill("redis-2")  # which is the node that the check asks
+        assert [title for _, title in advice()] == ["A crash"]
