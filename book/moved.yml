@@ -21,7 +21,7 @@ book/runbooks-replication: book/what-can-go-wrong
 book/runbooks-replication#before-you-start: book/routine-tasks#check-the-deployment
 book/runbooks-replication#restart-a-replica: book/what-can-go-wrong#restart-a-server
 book/runbooks-replication#restart-a-master: book/what-can-go-wrong#restart-a-server
-book/runbooks-replication#planned-switchover: book/routine-tasks#planned-switchover
+book/runbooks-replication#planned-switchover: notebooks/03-sentinel/manual-failover#a-failover-that-was-planned
 book/runbooks-replication#back-up-and-restore: book/routine-tasks#back-up
 
 book/runbooks-sentinel: book/what-can-go-wrong
@@ -40,7 +40,7 @@ book/runbooks-cluster#rolling-upgrade: book/what-can-go-wrong#upgrade
 book/runbooks-cluster#back-up-and-restore: book/routine-tasks#back-up
 
 book/runbooks-stack: book/what-can-go-wrong#shards-behind-a-proxy
-book/runbooks-stack#check-the-stack: book/deploy-the-stack
+book/runbooks-stack#check-the-stack: book/deploy-the-stack#check-it
 book/runbooks-stack#planned-switchover: book/what-can-go-wrong#shards-behind-a-proxy
 book/runbooks-stack#back-up-and-restore: book/routine-tasks#back-up
 book/runbooks-stack#any-twemproxy-pool: book/what-can-go-wrong#shards-behind-a-proxy

@@ -11,11 +11,9 @@ from docutils.nodes import make_id
 
 from book.tools.website.redirects import moves
 from tests.conventions.source_files import ROOT, project_files, relative_name
-from tests.conventions.test_documents import FENCED_CODE, SOURCE_SUFFIXES, anchors
+from tests.conventions.test_documents import FENCED_CODE, RUN_PAGE, SOURCE_SUFFIXES, anchors
 
 LINK = re.compile(r"(?<![\w./:%-])([\w./-]+)\.(md|ipynb|html)#([\w-]+)|\]\(#([\w-]+)\)")
-# The fragment of this page is a lab's run.
-RUN_PAGE = "run"
 
 
 def text_of(path: Path) -> str:

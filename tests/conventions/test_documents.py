@@ -17,6 +17,8 @@ DOCUMENTS = [
     *sorted([*ROOT.glob("redislab/*/README.md"), *ROOT.glob("book/tools/**/README.md")]),
     *sorted((ROOT / "book").glob("*.md")),
 ]
+# The fragment of this page is a lab's run.
+RUN_PAGE = "run"
 FENCED_CODE = re.compile(r"(?ms)^```.*?^```")
 SOURCE_SUFFIXES = (".py", ".ipynb", ".js", ".mjs", ".toml", ".yml", ".sh", ".conf", ".java", ".go")
 # Matches inline code that looks like the path of a project file or folder.
@@ -116,6 +118,8 @@ def dead_links(text, path):
             continue
         name, _, anchor = link.partition("#")
         target = path.parent / name if name else path
+        if target.stem == RUN_PAGE and re.match(r"v\d+-", anchor):
+            anchor = ""
         if not target.exists() or (anchor and anchor not in anchors(target)):
             yield link
 
