@@ -569,6 +569,7 @@ def test_two_masters_under_sentinel(host):
     for each in (sentinel, stale):
         each.call("SENTINEL DEBUG publish-period 200")
     old.call(f"ACL SETUSER {user.removeprefix('user ')}")
+    old.call("CLIENT KILL TYPE normal")  # a Sentinel logs in only when it connects
     assert_only_the_backup_has_the_lost_write(host, old)
 
 
