@@ -95,7 +95,7 @@ def test_the_patches_of_one_release_may_be_mixed(host):
     master, replica, variables = with_sentinel(host)
     product = "valkey" if master.field("valkey_version") else "redis"
     patched = reporting_version(replica, f"{product}_version:{master.field(f'{product}_version')}9")
-    host.run(f"{patched}{STRICT}wait_until check_replication", **variables)
+    assert problems(host, f"{patched}{STRICT}wait_until check_replication", **variables) == []
 
 
 @pytest.mark.exhaustive(repeats=CHEAP)

@@ -104,7 +104,7 @@ def test_the_old_master_carries_on_if_its_successor_cannot_catch_up(record_prope
         assert shell.lab.master == old
 
 
-def switch_over_in_a_cluster(world, follow):
+def assert_cluster_loses_nothing(world, follow):
     with operated_cluster(world) as (lab, shell):
         [new] = lab.replicas_of("redis-1")
         writer = ClusterWriter(lab, TAG, rate=10, socket_timeout=TIMEOUT)
@@ -122,8 +122,8 @@ def switch_over_in_a_cluster(world, follow):
 @pytest.mark.redis
 @on_every_server()
 def test_a_switchover_with_cluster():
-    switch_over_in_a_cluster("redis", lambda shell: shell.step(WITH_CLUSTER))
+    assert_cluster_loses_nothing("redis", lambda shell: shell.step(WITH_CLUSTER))
 
 
 def test_a_slow_switchover_with_cluster():
-    switch_over_in_a_cluster("sim", lambda shell: type_slowly(shell, WITH_CLUSTER, 10))
+    assert_cluster_loses_nothing("sim", lambda shell: type_slowly(shell, WITH_CLUSTER, 10))
