@@ -3,7 +3,7 @@
 # Install this file as /etc/redis-functions.sh, and load it with `source`, which changes nothing.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=3.0.0.dev0+3d22fbbb
+export REDIS_FUNCTIONS_VERSION=3.0.0.dev0+af42e393
 
 # ---- Reach a node ----
 
@@ -434,7 +434,7 @@ setting() { cli "$1" CONFIG GET "$2" 2> /dev/null | sed -n 2p || true; }
 
 # sentinel_problems: print what is wrong with the Sentinels, and then with the servers.
 sentinel_problems() {
-  local CLI_LIMIT=5 node info reply master='' unseen='' all_up=yes replicas peers
+  local CLI_LIMIT=5 node info reply master='' unseen='' all_up=yes priorities='' replicas peers
   local status='name=mymaster,status=([a-z]+),address=([^,]+),slaves=([0-9]+),sentinels=([0-9]+)'
   replicas=$(($(wc -w <<< "${SERVERS:?}") - 1)) peers=$(wc -w <<< "${SENTINELS:?}")
   for node in $SENTINELS; do
@@ -464,13 +464,16 @@ sentinel_problems() {
     problem_line "the Sentinel $unseen doesn't see every node, which is normal for 10 s after a start" "A crash"
   server_problems "$master"
   for node in $SERVERS; do
-    [ "$(setting "$node" replica-priority)" != 1 ] ||
-      problem_line "$node has replica-priority 1, as during a switchover" "Planned switchover"
+    reply=$(setting "$node" replica-priority)
+    [ "$reply" != 1 ] || problem_line "$node has replica-priority 1, as during a switchover" "Planned switchover"
+    [ "$node" = "$master" ] || priorities+=$reply
     # The master's own value shows in the test write.
     reply=$(setting "$node" min-replicas-to-write)
     [[ $node = "$master" || ! $reply =~ ^[0-9]+$ ]] || ((reply <= replicas)) ||
       problem_line "$node has min-replicas-to-write $reply, so as the master it would refuse every write" "Change a setting"
   done
+  [[ ! $priorities =~ ^0+$ ]] ||
+    problem_line "every replica that answers has replica-priority 0, so none can be promoted" "Change a setting"
 }
 
 # check_sentinel [--upgrading]: judge the Sentinels and their servers.
@@ -672,6 +675,7 @@ masters_have_replicas() {
   local -A masters=()
   for node in $(nodes); do
     read -r id _ flags master _ _ _ _ ranges <<< "$(own_line "$node" 2> /dev/null)"
+    [ "$id" ] || continue   # it is down, which another line reports
     if [[ $flags != *slave* ]]; then
       if [ "$ranges" ]; then masters[$node]=$id; else idle=". $node has no slots, and could become one"; fi
     elif has_field "$node" master_link_status up > /dev/null; then

@@ -25,7 +25,7 @@ setting() { cli "$1" CONFIG GET "$2" 2> /dev/null | sed -n 2p || true; }
 
 # sentinel_problems: print what is wrong with the Sentinels, and then with the servers.
 sentinel_problems() {
-  local CLI_LIMIT=5 node info reply master='' unseen='' all_up=yes replicas peers
+  local CLI_LIMIT=5 node info reply master='' unseen='' all_up=yes priorities='' replicas peers
   local status='name=mymaster,status=([a-z]+),address=([^,]+),slaves=([0-9]+),sentinels=([0-9]+)'
   replicas=$(($(wc -w <<< "${SERVERS:?}") - 1)) peers=$(wc -w <<< "${SENTINELS:?}")
   for node in $SENTINELS; do
@@ -55,13 +55,16 @@ sentinel_problems() {
     problem_line "the Sentinel $unseen doesn't see every node, which is normal for 10 s after a start" "A crash"
   server_problems "$master"
   for node in $SERVERS; do
-    [ "$(setting "$node" replica-priority)" != 1 ] ||
-      problem_line "$node has replica-priority 1, as during a switchover" "Planned switchover"
+    reply=$(setting "$node" replica-priority)
+    [ "$reply" != 1 ] || problem_line "$node has replica-priority 1, as during a switchover" "Planned switchover"
+    [ "$node" = "$master" ] || priorities+=$reply
     # The master's own value shows in the test write.
     reply=$(setting "$node" min-replicas-to-write)
     [[ $node = "$master" || ! $reply =~ ^[0-9]+$ ]] || ((reply <= replicas)) ||
       problem_line "$node has min-replicas-to-write $reply, so as the master it would refuse every write" "Change a setting"
   done
+  [[ ! $priorities =~ ^0+$ ]] ||
+    problem_line "every replica that answers has replica-priority 0, so none can be promoted" "Change a setting"
 }
 
 # check_sentinel [--upgrading]: judge the Sentinels and their servers.

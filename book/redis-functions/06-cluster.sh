@@ -155,6 +155,7 @@ masters_have_replicas() {
   local -A masters=()
   for node in $(nodes); do
     read -r id _ flags master _ _ _ _ ranges <<< "$(own_line "$node" 2> /dev/null)"
+    [ "$id" ] || continue   # it is down, which another line reports
     if [[ $flags != *slave* ]]; then
       if [ "$ranges" ]; then masters[$node]=$id; else idle=". $node has no slots, and could become one"; fi
     elif has_field "$node" master_link_status up > /dev/null; then

@@ -17,7 +17,7 @@ def operated_sentinels(world):
         lab_shell(lab) as shell,
     ):
         fill(lab, lab.servers)
-        shell.set(SERVERS=list(lab.servers), SENTINELS=list(lab.sentinels), S=lab.sentinels[-1])
+        shell.set(SERVERS=list(lab.servers), SENTINELS=list(lab.sentinels))
         wait(lab, lambda state: state.settled)  # cheaper than polling with the shell
         shell.step("wait_until check_sentinel")
         yield lab, shell

@@ -19,7 +19,11 @@ def assert_problem(shell, text, title):
 
 def test_the_check_finds_faults_of_the_servers():
     with operated_sentinels("sim") as (lab, shell):
-        master, replica, _ = lab.servers
+        master, replica, other = lab.servers
+        send(lab, other, "CONFIG SET replica-priority 0")
+        shell.step("check_sentinel")
+        send(lab, replica, "CONFIG SET replica-priority 0")
+        assert_problem(shell, "none can be promoted", "Change a setting")
         send(lab, replica, "CONFIG SET replica-priority 1 min-replicas-to-write 99")
         assert_problem(shell, "has replica-priority 1", "Planned switchover")
         assert_problem(shell, "has min-replicas-to-write 99", "Change a setting")
@@ -81,6 +85,7 @@ def test_the_check_finds_faults_of_a_cluster():
         assert advice() == [("slot", "Close an open slot")]
         send(lab, "redis-1", "CLUSTER SETSLOT 0 STABLE")
         lab.kill("redis-3")
+        assert "could become one" not in shell.run("check_cluster")[1]
         assert [title for _, title in advice()] == ["A crash", "Add a node"]
         lab.kill("redis-1")
         found = advice()

@@ -104,6 +104,16 @@ def test_the_old_master_carries_on_if_its_successor_cannot_catch_up(record_prope
         assert shell.lab.master == old
 
 
+def test_a_switchover_leaves_a_chosen_priority_alone():
+    with operated_sentinels("sim") as (lab, shell):
+        new = lab.servers[2]
+        lab.cli("CONFIG SET replica-priority 0", new)
+        shell.set(NEW_MASTER=new)
+        ok, output = shell.run(PREFER)
+        assert not ok
+        assert output.endswith("has slave_priority:0\n")
+
+
 def assert_cluster_loses_nothing(world, follow):
     with operated_cluster(world) as (lab, shell):
         [new] = lab.replicas_of("redis-1")
