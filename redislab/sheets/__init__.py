@@ -22,7 +22,7 @@ question.
   `selection.py`. `own/` reads and tests it. `markers.py` finds the solutions in any sheet.
 - `roster/` reads the class list, and `handout/` makes the sheets.
 - `submissions/` reads what comes back, `runner/` runs it, and `grader/` grades it.
-- `cli/` is the command.
+- `cli/` is the command, and `course/` has the key and writes the course's private files.
 """
 
 from redislab.sheets.sheet import Sheet

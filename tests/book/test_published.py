@@ -20,7 +20,7 @@ from book.tools.published import (
 from book.tools.runtime import bundle
 from book.tools.translation.sources import catalog_sources
 from book.tools.website.site import Site
-from redislab.sheets.handout.outputs import Outputs
+from redislab.sheets.course.outputs import Outputs
 from tests.book.minimal_book import notebook, write_book
 from tests.conventions.source_files import ROOT
 from tests.sheets.sample_submissions import write_files

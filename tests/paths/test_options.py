@@ -19,7 +19,7 @@ from redislab.deployment.options import add_options, deployment_arguments
 from redislab.experiments.monitoring import load_nights
 from redislab.experiments.slot_migration import MigrationComparison
 from redislab.incidents.loading import load_incident
-from redislab.sheets.handout.course_key import load_key
+from redislab.sheets.course.course_key import load_key
 from redislab.testing import options
 from redislab.worlds.real.ports import free_port
 from tests.conventions.source_files import ROOT

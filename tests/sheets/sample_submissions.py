@@ -6,12 +6,12 @@ import re
 import zipfile
 
 from redislab.sheets.catalog import find_sheet
+from redislab.sheets.grader.marks import Grade, Mark, Note
 from redislab.sheets.grader.results import finalize_grades, versions_of
 from redislab.sheets.seeds import seed_of
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.submissions.archives import collect
 from redislab.sheets.submissions.matching import match_files, with_known_sheet
-from redislab.sheets.submissions.records import Grade, Mark, Note
 from redislab.sheets.submissions.uploaders import Directory
 from tests.sheets.students import COURSE_KEY
 
@@ -44,6 +44,28 @@ def write_files(folder, files):
     return folder
 
 
+def judge(task):
+    """Give a notebook with `worth N` N points without running it, and a doubt for `unclear`."""
+    work, code = task.work, "".join(task.work.cells)
+    found = re.search(r"worth (\d+)", code)
+    worth = int(found[1]) if found else 0
+    questions = find_sheet(work.sheet).questions(work.edition)
+    marks = tuple(
+        Mark(each.name, 0 if at else worth, each.points, words="Judged.")
+        for at, each in enumerate(questions)
+    )
+    notes = [*map(Note, task.notes)]
+    if "unclear" in code:
+        notes.append(Note("Unclear.", marks[1].question, is_doubt=True))
+    possible = sum(each.points for each in questions)
+    return Grade(task.student, work.sheet, possible, marks, task.name, tuple(notes))
+
+
+def judge_all(tasks, **_):
+    """A grader for the command's `main`."""
+    return map(judge, tasks)
+
+
 def match_submissions(source, key, students, *, sheet=None, edition=None, **options):
     """Match the files of a folder or zip file, as hand-ins for the first sheet among them."""
     found = collect(source, Directory(students).names_student)
@@ -55,17 +77,7 @@ def match_submissions(source, key, students, *, sheet=None, edition=None, **opti
 def match_and_grade(source, students, **options):
     """Return the batch and the grades by ID. A notebook with a cell `worth N` earns N points."""
     batch = match_submissions(source, COURSE_KEY, students, **options)
-    graded = []
-    for task in batch.tasks:
-        worth = re.search(r"worth (\d+)", "".join(task.work.cells))
-        questions = Sheet(task.work.sheet, edition=task.work.edition).questions.values()
-        marks = tuple(
-            Mark(each.name, int(worth[1]) if worth and not at else 0, each.points, words="Judged.")
-            for at, each in enumerate(questions)
-        )
-        possible = sum(each.possible for each in marks)
-        notes = tuple(map(Note, task.notes))
-        graded.append(Grade(task.student, task.work.sheet, possible, marks, task.name, notes))
+    graded = judge_all(batch.tasks)
     grades = finalize_grades(batch, versions_of(batch, graded), students, options.get("overrides"))
     return batch, {each.student.id: each for each in grades}
 

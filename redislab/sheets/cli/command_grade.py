@@ -16,19 +16,21 @@ from redislab.sheets.cli.encodings import remember_encoding, table_encoding
 from redislab.sheets.cli.grade_files import GradeFiles
 from redislab.sheets.cli.sheet_run import SheetRun
 from redislab.sheets.cli.student_sheets import own_sheet_of
-from redislab.sheets.grader import old_records
-from redislab.sheets.grader.cache import MarksCache
-from redislab.sheets.grader.grading import grade
-from redislab.sheets.grader.words import WordsTable
-from redislab.sheets.handout import notebooks, privacy, stamps
-from redislab.sheets.handout.course_key import key_file, key_files, key_fingerprint, load_key
-from redislab.sheets.handout.moodle_zip import MoodleZip, find_moodle_zips
-from redislab.sheets.handout.outputs import (
+from redislab.sheets.course import privacy
+from redislab.sheets.course.course_key import key_file, key_files, key_fingerprint, load_key
+from redislab.sheets.course.outputs import (
     JOURNAL_FILE,
     LEDGER_FILE,
     blank_handouts,
     handed_out_edition,
 )
+from redislab.sheets.grader import old_records
+from redislab.sheets.grader.cache import MarksCache
+from redislab.sheets.grader.grading import grade
+from redislab.sheets.grader.marks import Grade
+from redislab.sheets.grader.words import WordsTable
+from redislab.sheets.handout import notebooks, stamps
+from redislab.sheets.handout.moodle_zip import MoodleZip, find_moodle_zips
 from redislab.sheets.own.proof import prove
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.parsing.forms import Program
@@ -37,7 +39,7 @@ from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.archives import File, collect
 from redislab.sheets.submissions.matching import with_known_sheet
 from redislab.sheets.submissions.overrides import DEFAULT_FILE, Overrides
-from redislab.sheets.submissions.records import Grade, Task
+from redislab.sheets.submissions.records import Task
 from redislab.sheets.submissions.store import Store
 from redislab.sheets.submissions.uploaders import Directory
 

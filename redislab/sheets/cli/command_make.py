@@ -10,17 +10,17 @@ from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
 from redislab.sheets.cli.encodings import remember_encoding, table_encoding
 from redislab.sheets.cli.student_sheets import StudentSheets, own_sheet_of
-from redislab.sheets.grader.grades import safe_filename
-from redislab.sheets.handout import notebooks, printing
-from redislab.sheets.handout.course_key import KEY_FILE, key_file, load_key
-from redislab.sheets.handout.moodle_zip import MoodleZip
-from redislab.sheets.handout.outputs import LEDGER_FILE, Outputs, record_edition
-from redislab.sheets.handout.privacy import (
+from redislab.sheets.course.course_key import KEY_FILE, key_file, load_key
+from redislab.sheets.course.outputs import LEDGER_FILE, Outputs, record_edition
+from redislab.sheets.course.privacy import (
     keep_private,
     list_paths,
     make_private_folder,
     require_ignored,
 )
+from redislab.sheets.grader.grades import safe_filename
+from redislab.sheets.handout import notebooks, printing
+from redislab.sheets.handout.moodle_zip import MoodleZip
 from redislab.sheets.handout.unedited import is_unedited
 from redislab.sheets.own.proof import prove
 from redislab.sheets.own_sheet import POINTS, OwnSheet

@@ -9,7 +9,7 @@ import codecs
 from pathlib import Path
 
 from redislab.sheets.cli.console import print_line
-from redislab.sheets.handout.outputs import record_encoding, recorded_encoding
+from redislab.sheets.course.outputs import record_encoding, recorded_encoding
 from redislab.sheets.roster.classlist import ZIP_SIGNATURE
 from redislab.sheets.submissions.overrides import DEFAULT_FILE
 from redislab.textfiles import EncodingError, TableEncoding, decode_table, non_ascii_words

@@ -6,14 +6,14 @@ from pathlib import Path
 
 from redislab.sheets.cli.console import plural, print_line
 from redislab.sheets.cli.sheet_run import SheetRun
+from redislab.sheets.course import privacy
+from redislab.sheets.course.outputs import Outputs, recorded_purpose
 from redislab.sheets.grader import feedback, grades
-from redislab.sheets.handout import privacy
+from redislab.sheets.grader.marks import Grade
 from redislab.sheets.handout.moodle_zip import MoodleZip
-from redislab.sheets.handout.outputs import Outputs, recorded_purpose
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Roster, Student
 from redislab.sheets.submissions.matching import full_name
-from redislab.sheets.submissions.records import Grade
 
 
 class GradeFiles:

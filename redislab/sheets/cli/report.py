@@ -14,12 +14,13 @@ from redislab.sheets.grader.grades import (
     decisions,
     notes_for_instructor,
 )
+from redislab.sheets.grader.marks import Grade
 from redislab.sheets.grader.results import VERSION_RULE_NOTE
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.archives import File
 from redislab.sheets.submissions.matching import full_name
 from redislab.sheets.submissions.overrides import COLUMNS, NO_STUDENT
-from redislab.sheets.submissions.records import Grade, SubmissionBatch
+from redislab.sheets.submissions.records import SubmissionBatch
 
 
 @dataclass

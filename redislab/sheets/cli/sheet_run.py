@@ -6,19 +6,19 @@ from dataclasses import replace
 
 from redislab.sheets.cli.console import plural
 from redislab.sheets.cli.report import Outcome
+from redislab.sheets.course.outputs import handed_out_edition
 from redislab.sheets.grader import gradebook
 from redislab.sheets.grader.grades import GradedElsewhere
+from redislab.sheets.grader.marks import Grade, Note
 from redislab.sheets.grader.old_records import add_old_grades, still_standing
 from redislab.sheets.grader.results import Version, finalize_grades, named_in, versions_of
 from redislab.sheets.grader.words import WordsTable, rewritten_answers
 from redislab.sheets.handout import stamps
-from redislab.sheets.handout.outputs import handed_out_edition
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import ClassListError, Roster
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.matching import full_name, match_files, with_known_sheet
 from redislab.sheets.submissions.overrides import DEFAULT_FILE, Overrides
-from redislab.sheets.submissions.records import Grade, Note
 from redislab.sheets.submissions.store import Shelf
 
 

@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from redislab import paths
 from redislab.sheets.catalog import CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
-from redislab.sheets.handout.course_key import key_fingerprint
-from redislab.sheets.handout.privacy import keep_private
+from redislab.sheets.course.course_key import key_fingerprint
+from redislab.sheets.course.privacy import keep_private
 from redislab.sheets.handout.stamps import stamped
 from redislab.sheets.own.proof import values_of
 from redislab.sheets.own.reading import read_own_sheet

@@ -10,10 +10,11 @@ from pathlib import Path
 from typing import Any
 
 import redislab
+from redislab.sheets.course.privacy import replace_file
+from redislab.sheets.grader.marks import FailedTest, Grade, Mark, Note
 from redislab.sheets.handout import notebooks
-from redislab.sheets.handout.privacy import replace_file
 from redislab.sheets.runner.sandbox import Limits
-from redislab.sheets.submissions.records import FailedTest, Grade, Mark, Note, Task
+from redislab.sheets.submissions.records import Task
 
 
 class MarksCache:

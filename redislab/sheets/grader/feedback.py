@@ -7,9 +7,9 @@ from dataclasses import replace
 
 from redislab.i18n import tr, use_language
 from redislab.sheets.catalog import find_sheet
+from redislab.sheets.grader.marks import NEEDS_REVIEW, Grade, Mark
 from redislab.sheets.handout.notebooks import headings
 from redislab.sheets.own_sheet import OwnSheet
-from redislab.sheets.submissions.records import NEEDS_REVIEW, Grade, Mark
 
 _STYLE = """
 :root { color-scheme: light dark; --page: #fff; --text: #1f2328; --line: #d0d7de; --code: #f3f5f7;

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from redislab.sheets.submissions.records import Grade, Mark, Note
+from redislab.sheets.grader.marks import Grade, Mark, Note
 
 NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
 """Marks a grade that stays out of the gradebook."""

@@ -29,6 +29,7 @@ from typing import Any
 from redislab.i18n import ENGLISH, join_list, join_sentences, tr, use_language
 from redislab.sheets.bridge.messages import GraderError, as_sentence, describe_error
 from redislab.sheets.catalog import find_sheet
+from redislab.sheets.grader.marks import NOT_GRADED, Grade, Mark, Note
 from redislab.sheets.grader.own_marks import mark_own
 from redislab.sheets.handout import notebooks
 from redislab.sheets.own.written import without_tests
@@ -45,7 +46,7 @@ from redislab.sheets.runner.answers import (
 )
 from redislab.sheets.runner.sandbox import Function, Limits, Sandbox, UnsupportedValue, running
 from redislab.sheets.sheet import Sheet, sheet_for
-from redislab.sheets.submissions.records import NOT_GRADED, Grade, Mark, Note, Task
+from redislab.sheets.submissions.records import Task
 from redislab.sheets.submissions.submission import Submission
 from redislab.sheets.translation import fingerprint
 
@@ -219,13 +220,13 @@ def _mark_our_questions(
         notes += _reading_notes(sheet, submitted, sandbox, judged, starters)
         notes += _problem_notes(sheet, work, sandbox, marks)
         notes += list(_stray_notes(sheet, work, sandbox, cells, notes))
-        is_disturbed = any(each.is_environment_error for each in sandbox.problems.values())
+        is_disturbed = any(each.may_differ for each in sandbox.problems.values())
         return replace(
             blank,
             marks=tuple(marks),
             remarks=tuple(remarks),
             holds=tuple(_holds(sheet, work, sandbox, marks)),
-            is_repeatable=judged == marks and not is_disturbed,
+            is_repeatable=judged == marks and not (is_disturbed or sandbox.has_stopped_call),
         )
 
 

@@ -11,12 +11,13 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from redislab.sheets.grader.marks import Grade, Mark, Note
 from redislab.sheets.grader.results import Version
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.matching import full_name
 from redislab.sheets.submissions.overrides import Overrides
-from redislab.sheets.submissions.records import Flag, Grade, Mark, Note, SubmissionBatch
+from redislab.sheets.submissions.records import Flag, SubmissionBatch
 from redislab.sheets.submissions.repeats import Owners
 from redislab.sheets.submissions.store import Shelf
 from redislab.sheets.submissions.uploaders import Attempt, is_replaced

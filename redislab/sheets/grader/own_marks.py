@@ -11,13 +11,14 @@ from functools import partial
 from typing import NamedTuple
 
 from redislab.i18n import join_list, join_sentences, tr, trc
+from redislab.sheets.grader.marks import BY_HAND, FailedTest, Mark
 from redislab.sheets.own.running import Probe, Result, lines_of, run_cells, solutions
 from redislab.sheets.own.variables import tested_names, usage_of
 from redislab.sheets.own.written import Written, misplaced, written_cells
 from redislab.sheets.own_sheet import OwnCell, OwnQuestion, OwnSheet, Role
 from redislab.sheets.parsing.forms import TEXT_MAX
 from redislab.sheets.runner.sandbox import CellFailure, Limits
-from redislab.sheets.submissions.records import BY_HAND, FailedTest, Mark, Task
+from redislab.sheets.submissions.records import Task
 from redislab.sheets.submissions.submission import Submission
 
 _QUOTE_MAX = 300
@@ -56,7 +57,7 @@ def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[OwnMark]:
             is_number = _probes(sheet, question, _IS_NUMBER)
             if texts & _true_for(is_number, run(solutions(sheet), probes=list(is_number))):
                 doubt = tr("Its tests expect a plain number, but the answer has quotes or commas.")
-        is_disturbed = any(x.failure and x.failure.is_environment_error for x in own_results)
+        is_disturbed = any(x.failure and x.failure.may_differ for x in own_results)
         yield OwnMark(mark, doubt, is_repeatable=not is_disturbed)
 
 

@@ -6,10 +6,11 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from redislab.i18n import join_list, tr
+from redislab.sheets.grader.marks import Grade, Note
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.overrides import NO_STUDENT, Overrides
-from redislab.sheets.submissions.records import Flag, Grade, Note, SubmissionBatch
+from redislab.sheets.submissions.records import Flag, SubmissionBatch
 
 VERSION_RULE_NOTE = (
     "All versions of a sheet are graded. The last one counts if the platform's names say which it"

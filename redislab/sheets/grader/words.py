@@ -14,12 +14,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from redislab.sheets.grader.grades import as_prose, as_text
+from redislab.sheets.grader.marks import Grade, Mark
 from redislab.sheets.grader.own_marks import answers_in_words
 from redislab.sheets.grader.results import Version
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.archives import File
-from redislab.sheets.submissions.records import Grade, Mark
 from redislab.sheets.submissions.tables import Table, parse_points
 from redislab.textfiles import TableEncoding
 

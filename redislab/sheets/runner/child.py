@@ -15,6 +15,7 @@ import os
 import random
 import signal
 import sys
+import threading
 import time
 import traceback
 from collections.abc import Callable, Iterator
@@ -209,13 +210,17 @@ class _Notebook:
         self._wire.send(overwritten=reused)
         if request["restore"]:
             names |= {name: before[name] for name in reused}
+        expired = threading.Event()
         try:
-            with _time_limit(self._seconds, waited_for_grader):
+            with _time_limit(self._seconds, waited_for_grader, expired.set):
                 return call(
                     function, request["order"], send, lambda what: self._wire.send(shared=what)
                 )
         except (LimitExceededError, KeyboardInterrupt) as failure:
             return describe_error(failure)
+        finally:
+            if expired.is_set():
+                self._wire.send(expired=True)
 
     def _run_cell(self, cell: int) -> type[BaseException] | None:
         """Run a cell up to its first error, and return the class of that error."""
@@ -347,7 +352,9 @@ def _describe_failure(failure: BaseException) -> str:
 
 @contextmanager
 def _time_limit(
-    seconds: float, waited_for_grader: Callable[[], bool] | None = None
+    seconds: float,
+    waited_for_grader: Callable[[], bool] | None = None,
+    on_expiry: Callable[[], None] = lambda: None,
 ) -> Iterator[None]:
     """Raise `LimitExceededError` in the block when it exceeds its CPU or idle time limit.
 
@@ -360,6 +367,7 @@ def _time_limit(
         waited_for_grader: For the call of a function: returns whether it has waited for the
             grader since the last check, which doesn't count as idle. Such a call sleeps on the
             lab's clock, so its idle limit is short.
+        on_expiry: Called at either limit, since the block may catch the error.
     """
     if sys.platform == "win32":
         yield
@@ -373,6 +381,7 @@ def _time_limit(
     idle_limit = _BLOCKED_SECONDS_MAX if waited_for_grader else seconds * IDLE_FACTOR
 
     def raise_cpu_limit(*_: Any) -> None:
+        on_expiry()
         raise LimitExceededError(describe_cpu_limit(seconds))
 
     def check_idle_time(*_: Any) -> None:
@@ -383,6 +392,7 @@ def _time_limit(
         idle += not is_excused and now[0] > before[0] and now[1] - before[1] < 0.5
         before = now
         if idle > idle_limit:
+            on_expiry()
             raise LimitExceededError(
                 tr(
                     "it seems to be in an endless loop, and was stopped after waiting for"

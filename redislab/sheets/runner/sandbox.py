@@ -95,11 +95,18 @@ class CellFailure:
         is_environment_error: Whether the grader's environment caused the failure, so the cell may
             work for the student.
         line: The number of the cell's line that failed, or 0 if it isn't known.
+        is_timeout: Whether the cell was stopped at its time limit.
     """
 
     text: str
     is_environment_error: bool = False
     line: int = 0
+    is_timeout: bool = False
+
+    @property
+    def may_differ(self) -> bool:
+        """Whether the cell may work in another run."""
+        return self.is_environment_error or self.is_timeout
 
 
 class Function(RemoteFunction):
@@ -137,6 +144,7 @@ class Sandbox:
         asked_for: The first thing that the notebook asked the package for that gives an answer
             away, or "".
         clashes: For an instructor's cell, the restored names that an answer's function uses.
+        has_stopped_call: Whether a function was stopped at its time limit.
     """
 
     def __init__(self, job: Message, limits: Limits, folder: str) -> None:
@@ -144,6 +152,7 @@ class Sandbox:
         self.problems: dict[int, CellFailure] = {}
         self.asked_for = ""
         self.clashes: dict[int, tuple[str, ...]] = {}
+        self.has_stopped_call = False
         self._job = job
         self._limits = limits
         self._folder = folder
@@ -210,12 +219,15 @@ class Sandbox:
                         function.overwritten = [str(name)[:80] for name in message["overwritten"]]
                     elif "shared" in message:
                         function.shared = str(message["shared"])[:80]
+                    elif "expired" in message:
+                        self.has_stopped_call = True
                     else:
                         self._channel.send(**handle(message))
         except _PROTOCOL_ERRORS:
             problem = self._exit_reason()
             if problem.is_environment_error:
                 raise GraderError(problem.text) from None
+            self.has_stopped_call |= problem.is_timeout
             return problem.text
         except BaseException:
             self.close()  # it is in the middle of a call
@@ -294,7 +306,7 @@ class Sandbox:
                 cell, index = message["at"]
                 self._at = cells[cell], int(index)
             elif "stopped" in message and self._at is not None:
-                self._skip[self._at] = CellFailure(str(message["stopped"])[:400])
+                self._skip[self._at] = CellFailure(str(message["stopped"])[:400], is_timeout=True)
             elif "problem" in message:
                 cell = cells[message["cell"]]
                 self.problems.pop(cell, None)
@@ -337,7 +349,7 @@ class Sandbox:
                 is_environment_error=True,
             )
         if by_signal == "SIGPROF":
-            return CellFailure(describe_cpu_limit(limits.cell_seconds))
+            return CellFailure(describe_cpu_limit(limits.cell_seconds), is_timeout=True)
         if by_signal == "SIGXCPU":
             text = tr(
                 "the notebook used up its {seconds:g} seconds of computing here",

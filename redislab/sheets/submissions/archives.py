@@ -19,8 +19,8 @@ from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 
-from redislab.sheets.handout.outputs import LEDGER_FILE
-from redislab.sheets.handout.privacy import IGNORE_FILE
+from redislab.sheets.course.outputs import LEDGER_FILE
+from redislab.sheets.course.privacy import IGNORE_FILE
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.submission import (
     BYTES_MAX,

@@ -17,10 +17,11 @@ from pathlib import Path
 
 from redislab.i18n import tr, tr_noop, use_language
 from redislab.sheets.catalog import find_sheet, own_name
+from redislab.sheets.grader.marks import Grade, Mark
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.archives import VERSION_DIGITS, File, PathParts
-from redislab.sheets.submissions.records import Grade, Mark, SubmissionBatch
+from redislab.sheets.submissions.records import SubmissionBatch
 from redislab.sheets.submissions.tables import Table, parse_points
 from redislab.sheets.submissions.uploaders import Directory
 from redislab.textfiles import TableEncoding

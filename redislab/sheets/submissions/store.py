@@ -14,11 +14,12 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from redislab.sheets.handout import privacy
+from redislab.sheets.course import privacy
+from redislab.sheets.grader.marks import Grade
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.archives import File, with_unique_names
-from redislab.sheets.submissions.records import Grade, Task
+from redislab.sheets.submissions.records import Task
 from redislab.sheets.submissions.submission import read
 from redislab.sheets.submissions.uploaders import has_name
 

@@ -8,8 +8,8 @@ import pytest
 from benchmarks import grading as benchmark
 from book.tools.runtime import bundle
 from redislab.cli import main
+from redislab.sheets.course.outputs import LEDGER_FILE, handed_out_edition
 from redislab.sheets.handout import notebooks, printing
-from redislab.sheets.handout.outputs import LEDGER_FILE, handed_out_edition
 from redislab.sheets.handout.printing import find_browser
 from redislab.sheets.handout.unedited import is_unedited
 from redislab.sheets.sheet import Sheet

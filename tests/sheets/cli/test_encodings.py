@@ -14,7 +14,7 @@ from redislab.cli import main
 from redislab.sheets.cli import command as sheets
 from redislab.sheets.cli import command_grade
 from redislab.sheets.cli.encodings import remember_encoding, table_encoding
-from redislab.sheets.handout.outputs import recorded_encoding
+from redislab.sheets.course.outputs import recorded_encoding
 from redislab.sheets.roster.classlist import ClassListError, read_roster
 from redislab.sheets.submissions.submission import read
 from redislab.textfiles import EncodingError, decode, decode_table

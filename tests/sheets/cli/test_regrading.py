@@ -15,9 +15,9 @@ import pytest
 from redislab.sheets.catalog import SHEETS, find_sheet
 from redislab.sheets.cli import command_grade
 from redislab.sheets.cli.command import main
+from redislab.sheets.grader.marks import Grade, Mark, Note
 from redislab.sheets.seeds import seed_of
 from redislab.sheets.sheet import Sheet
-from redislab.sheets.submissions.records import Grade, Mark, Note
 from redislab.sheets.submissions.store import STORE_FOLDER
 from tests.sheets.sample_submissions import notebook_json, write_files
 from tests.sheets.students import COURSE_KEY

@@ -6,8 +6,8 @@ import pytest
 
 from redislab.i18n import tr, use_language
 from redislab.sheets.grader.feedback import page
+from redislab.sheets.grader.marks import Grade, Mark, Note
 from redislab.sheets.roster.classlist import Student
-from redislab.sheets.submissions.records import Grade, Mark, Note
 
 MARKS = (Mark("cache", 2, 3),)
 

@@ -14,10 +14,11 @@ from redislab.sheets.grader.grades import (
     safe_filename,
     table,
 )
+from redislab.sheets.grader.marks import Grade, Mark, Note
 from redislab.sheets.grader.results import finalize_grades, versions_of
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.overrides import Overrides
-from redislab.sheets.submissions.records import Flag, Grade, Mark, Note, SubmissionBatch, Task
+from redislab.sheets.submissions.records import Flag, SubmissionBatch, Task
 from redislab.sheets.submissions.submission import Submission
 
 

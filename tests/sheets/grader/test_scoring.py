@@ -2,13 +2,13 @@
 
 import pytest
 
+from redislab.sheets.course.course_key import KeyMissingError, load_key
 from redislab.sheets.edition2.scoring import (
     Requirement,
     memory_requirement,
     score,
     tolerate_bad_line,
 )
-from redislab.sheets.handout.course_key import KeyMissingError, load_key
 from redislab.sheets.questions import Verdict
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.trials.configs import directives

@@ -19,11 +19,12 @@ from redislab.sheets import Sheet
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.cli.command import main
 from redislab.sheets.grader import feedback, grading
+from redislab.sheets.grader.marks import Grade, Mark, Note
 from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.parsing.forms import Choice, Number
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.overrides import Overrides
-from redislab.sheets.submissions.records import Grade, Mark, Note, Task
+from redislab.sheets.submissions.records import Task
 from redislab.sheets.submissions.submission import read
 from redislab.sheets.translation import translate_source
 from tests.sheets.students import COURSE_KEY, sheet_of, solutions, unanswered

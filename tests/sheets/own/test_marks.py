@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
+from redislab.sheets.grader.marks import FailedTest
 from redislab.sheets.own.reading import read_own_sheet
 from redislab.sheets.parsing.forms import TEXT_MAX
-from redislab.sheets.submissions.records import FailedTest
 from tests.sheets.own.hand_ins import handed_out, marks_of
 from tests.sheets.own.own_notebooks import answer, check, edit, hidden, top, words, write
 

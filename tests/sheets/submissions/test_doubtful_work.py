@@ -2,8 +2,8 @@
 
 import pytest
 
+from redislab.sheets.course.outputs import LEDGER_FILE
 from redislab.sheets.grader.grades import safe_filename
-from redislab.sheets.handout.outputs import LEDGER_FILE
 from redislab.sheets.parsing.forms import Number
 from redislab.sheets.parsing.readings import other_readings
 from redislab.sheets.roster.classlist import Student

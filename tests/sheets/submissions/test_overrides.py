@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from redislab.sheets import Sheet
+from redislab.sheets.grader.marks import Grade, Mark, Note
 from redislab.sheets.grader.results import finalize_grades, versions_of
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.overrides import COLUMNS, Overrides
-from redislab.sheets.submissions.records import Grade, Mark, Note
 from redislab.sheets.submissions.tables import TableError
 from tests.sheets.sample_submissions import (
     gradebook,

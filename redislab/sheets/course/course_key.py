@@ -12,7 +12,7 @@ import secrets
 from pathlib import Path
 
 from redislab import paths
-from redislab.sheets.handout.privacy import (
+from redislab.sheets.course.privacy import (
     keep_private,
     require_ignored,
     restrict_to_owner,

@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 
 from redislab.sheets.cli.command import main
-from redislab.sheets.handout import outputs, printing, privacy
-from redislab.sheets.handout.outputs import JOURNAL_FILE, LEDGER_FILE, Outputs, blank_handouts
+from redislab.sheets.course import outputs, privacy
+from redislab.sheets.course.outputs import JOURNAL_FILE, LEDGER_FILE, Outputs, blank_handouts
+from redislab.sheets.handout import printing
 
 
 def write_all(paths, about):

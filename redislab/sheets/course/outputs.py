@@ -17,8 +17,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from redislab.sheets.handout import privacy
-from redislab.sheets.handout.course_key import key_file, key_fingerprint, load_key
+from redislab.sheets.course import privacy
+from redislab.sheets.course.course_key import key_file, key_fingerprint, load_key
 from redislab.textfiles import Remembered
 
 LEDGER_FILE = ".redislab-outputs.json"
