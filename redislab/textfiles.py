@@ -1,7 +1,7 @@
 """Turn a user's file into text, such as a class list that a spreadsheet saved in a code page.
 
-A guess can be wrong, and chardet's confidence doesn't tell when. So a command prints `Text.note`,
-or asks if names depend on it. Configuration files are never guessed: see `wire/plaintext.py`.
+A guess can be wrong, and chardet's confidence doesn't tell when. So a command prints `Text.note`.
+Tables and configuration files (`wire/plaintext.py`) are never guessed.
 """
 
 import argparse
@@ -26,17 +26,6 @@ _WORD = re.compile(r'[^\s,;|"\\\0-\x1f]+')
 
 class EncodingError(ValueError):
     """A file can't be turned into text; the message names the cause."""
-
-
-@dataclass(frozen=True)
-class Remembered:
-    """An encoding that was named for earlier tables, which had these `non_ascii_words`."""
-
-    name: str
-    words: frozenset[str]
-
-
-type TableEncoding = str | Remembered | None
 
 
 @dataclass(frozen=True)
@@ -93,41 +82,20 @@ def decode(
     return Text(content, chosen, is_certain=certain is not None)
 
 
-def decode_table(data: bytes, encoding: TableEncoding) -> Text:
-    """Decode a table of names, or raise EncodingError with the readings to choose from.
-
-    The guess must confirm the Western reading, or a `Remembered` one. That one also holds for a
-    new version of an earlier table, which has mostly the same words.
-    """
-    if isinstance(encoding, str) or _certain_encoding(data, final=True):
-        return decode(data, encoding if isinstance(encoding, str) else None)
-    earlier, known = (encoding.name, encoding.words) if encoding else (None, frozenset())
+def decode_table(data: bytes, encoding: str | None) -> Text:
+    """Decode a table that is Unicode or in `encoding`, or raise EncodingError with its readings."""
+    if encoding or _certain_encoding(data, final=True):
+        return decode(data, encoding)
     # English headings and numbers would outvote the few names. Only UTF-16 and UTF-32 have NULs.
     cells = [cell for cell in re.split(rb'[,;"\t\r\n]', data) if not cell.isascii()]
-    guesses = _guesses(data if b"\0" in data else b"\n".join(cells), SAVED_ENCODINGS)
-    if guesses[0] in WIDE_ENCODINGS:
-        return decode(data, guesses[0])
+    if b"\0" in data:
+        cells = [data]
     readings: dict[str, str] = {}
-    for each in filter(None, (earlier, "cp1252", *guesses)):
+    for each in _guesses(b"\n".join(cells), SAVED_ENCODINGS):
         with suppress(UnicodeError):
             readings.setdefault(data.decode(each), each)
-    content, expected = next(iter(readings.items()), ("", ""))
-    # chardet often takes Western letters for those of another single-byte code page.
-    is_trusted = content == data.decode("cp1252", "replace") or len(content) < len(data)
-    is_confirmed = is_trusted and content == data.decode(guesses[0], "replace")
-    if expected == "cp1252" and set(content) & set("ýþðÝÞÐ"):
-        is_confirmed = False  # chardet takes Turkish for Icelandic, as in Yýlmaz
-    words = non_ascii_words(content)
-    is_known = earlier == expected and 2 * len(words & known) > len(words)
-    if is_known or (is_confirmed and expected in {earlier, "cp1252"}):
-        return Text(content, expected, is_certain=False)
     # The first cells may be headings, so the question shows the last ones.
-    raise EncodingError(_question(b" ".join(reversed(cells)).split(), [*readings.values()][:5]))
-
-
-def non_ascii_words(text: str) -> set[str]:
-    """Return the words that aren't ASCII."""
-    return {word for word in _WORD.findall(text) if not word.isascii()}
+    raise EncodingError(_question(cells[::-1], [*readings.values()][:5]))
 
 
 def encoding_name(name: str) -> str:
@@ -170,19 +138,19 @@ def _guesses(data: bytes, among: Sequence[str]) -> list[str]:
     raise EncodingError("it is not text in a known encoding: save it as UTF-8")
 
 
-def _question(words: list[bytes], choices: list[str]) -> str:
-    """Show each encoding's option, with words that tell it from every other one."""
-    telling = b" ".join(
-        next((w for w in words if w.decode(a, "replace") != w.decode(b, "replace")), b"")
-        for a, b in combinations(choices, 2)
-    )
-    shown = {
-        each: _sample((telling or b" ".join(words)).decode(each, "replace")) for each in choices
-    }
+def _question(cells: list[bytes], choices: list[str]) -> str:
+    """Show each encoding's option, with cells that tell it from every other one."""
+    telling = cells[:1]
+    for one, other in combinations(choices, 2):
+        for cell in (*telling, *cells):
+            if cell.decode(one, "replace") != cell.decode(other, "replace"):
+                telling.append(cell)
+                break
+    shown = b" ".join(dict.fromkeys(telling))
     return (
-        "its encoding is unclear. Add the option that shows these words correctly. If none does, or"
-        ' if your other tables need another one, save this file as "CSV UTF-8".'
-    ) + "".join(f"\n  --encoding {each:<10} {sample}" for each, sample in shown.items())
+        "it isn't UTF-8. Add the option that shows these words correctly. If none does, or if your"
+        ' other tables need another one, save this file as "CSV UTF-8".'
+    ) + "".join(f"\n  --encoding {x:<10} {_sample(shown.decode(x, 'replace'))}" for x in choices)
 
 
 def _sample(text: str) -> str:

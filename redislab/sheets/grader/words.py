@@ -2,6 +2,9 @@
 
 Its last column names a student's text by a checksum. So points belong to the text that they were
 given for, however a spreadsheet sorts the rows or changes the other cells.
+
+Saving a workbook would lose its charts and its formulas' results. So only the CSV file is ever
+written, and a workbook of the same name counts together with it.
 """
 
 import csv
@@ -12,53 +15,71 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 from redislab.sheets.grader.grades import as_prose, as_text
 from redislab.sheets.grader.marks import Grade, Mark
 from redislab.sheets.grader.own_marks import answers_in_words
 from redislab.sheets.grader.results import Version
 from redislab.sheets.own_sheet import OwnSheet
+from redislab.sheets.roster.decisions import DecisionTable, parse_points
+from redislab.sheets.roster.files import saved_copies
+from redislab.sheets.roster.table import clean
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.archives import File
-from redislab.sheets.submissions.tables import Table, parse_points
-from redislab.textfiles import TableEncoding
 
 COLUMNS = ("student", "name", "question", "of", "answer", "points", "reason", "text id")
 _CELL_MAX = 30_000  # Excel takes 32,767 characters
 
 
+class _Given(NamedTuple):
+    points: float
+    reason: str
+    table: DecisionTable
+    row: int
+
+
 class WordsTable:
-    """The table of one sheet, which may not exist yet.
+    """The table of one sheet, in the files `paths`, of which there may be none yet.
 
     Raises:
-        TableError: The file has bad rows.
+        TableError: A file has bad rows.
     """
 
-    def __init__(self, path: Path, encoding: TableEncoding = None) -> None:
-        self.path = path
-        self._table = Table(path, encoding) if path.exists() else None
-        self._given: dict[str, tuple[int, float, str]] = {}
-        if self._table is None:
-            return
-        self._table.require_headings(("points", "reason", "text id"), COLUMNS)
-        problems = []
-        for number, cells in self._table.records():
-            try:
-                self._read(number, defaultdict(str, cells))
-            except ValueError as problem:
-                problems.append((number, str(problem)))
-        self._table.reject(problems)
+    def __init__(self, path: Path, encoding: str | None = None) -> None:
+        self.path, self.paths = path, saved_copies(path)
+        self._tables: list[DecisionTable] = []
+        self._given: dict[str, _Given] = {}
+        for each in self.paths:
+            needed = ("points", "reason", "text id")
+            table = DecisionTable(each, encoding, COLUMNS, needed=needed, key=["text id"])
+            self._tables.append(table)
+            problems = []
+            for number in table.records:
+                try:
+                    self._read(table, number)
+                except ValueError as problem:
+                    problems.append((number, str(problem)))
+            table.reject(problems)
 
-    def _read(self, number: int, cells: dict[str, str]) -> None:
-        if cells[""]:
-            raise ValueError("it has more cells than headings; put text with a comma in quotes")
-        if not cells["points"]:
+    def _read(self, table: DecisionTable, number: int) -> None:
+        cells = table.records[number]
+        if not cells["points"] or not (cells["text id"] or cells["answer"]):
             return
         if not cells["text id"]:
             raise ValueError("its text id is missing, which says what the points are for")
-        new = (number, parse_points(cells["points"]), cells["reason"])
-        if (old := self._given.setdefault(cells["text id"], new))[1] != new[1]:
-            raise ValueError(f"row {old[0]} gives the same text other points")
+        new = _Given(parse_points(cells["points"]), cells["reason"], table, number)
+        old = self._given.setdefault(cells["text id"], new)
+        if (old.points, old.reason) != (new.points, new.reason):
+            where = f"row {old.row} of {old.table.path}"
+            raise ValueError(f"{where} gives the same text other points, or another reason")
+
+    def describe(self) -> list[str]:
+        """Return a line about each file, once the `updated` one is written."""
+        lines = [f"Answers in words: {each}" for each in saved_copies(self.path)]
+        if len(lines) > 1:
+            lines.append(f"  Both count. New texts go only into {self.path}.")
+        return lines + [f"  {each.note}" for each in self._tables if each.note]
 
     def apply(self, version: Version) -> Version:
         """Return a version with the points for its texts.
@@ -68,52 +89,51 @@ class WordsTable:
         """
         grade, marks, settled = version.grade, [], set()
         for mark in grade.marks:
-            given = self._given.get(_text_id(grade, mark)) if mark.in_words else None
-            if given is None or self._table is None:
+            given = self._given.get(_text_id(grade, mark))
+            if given is None or not mark.in_words:
                 marks.append(mark)
                 continue
-            number, points, reason = given
-            if not 0 <= points <= mark.possible:
-                self._table.reject([(number, f"the points must be from 0 to {mark.possible}")])
-            marks.append(replace(mark, points=points, words=reason, is_pending=False))
+            if not 0 <= given.points <= mark.possible:
+                given.table.reject([(given.row, f"the points must be from 0 to {mark.possible}")])
+            marks.append(replace(mark, points=given.points, words=given.reason, is_pending=False))
             settled.add(mark.question)
-        notes, holds = (
-            tuple(x for x in each if x.question not in settled)
-            for each in (grade.notes, grade.holds)
-        )
+        notes = tuple(x for x in grade.notes if x.question not in settled)
+        holds = tuple(x for x in grade.holds if x.question not in settled)
         return replace(version, grade=replace(grade, marks=tuple(marks), notes=notes, holds=holds))
 
     def updated(self, versions: Sequence[Version], separator: str) -> bytes | None:
-        """Return the file with a row for each text that counts, or None if it is that already.
+        """Return the CSV file with a row for each new text, or None if it needs no change.
 
-        A row in which the instructor has written always stays.
+        A row that isn't needed any more is removed only if it is still as the grader wrote it.
         """
-        texts = {
-            _text_id(grade, mark): (number, grade, mark)
-            for grade in (each.grade for each in versions if not each.replaced)
-            for number, mark in enumerate(grade.marks, 1)
-            if mark.in_words
-        }
-        old, headings = [list(COLUMNS)], list(COLUMNS)
-        kept = [*old]
-        if self._table and self._table.rows:
-            old, headings = list(self._table.rows.values()), self._table.headings
-            separator, kept = self._table.separator, old[:1]
-            ours = set(COLUMNS) - {"points", "reason"}
-            for number, cells in self._table.records():
-                is_edited = any(cell for heading, cell in cells.items() if heading not in ours)
-                if texts.pop(cells.get("text id", ""), None) or is_edited:
-                    kept.append(self._table.rows[number])
-        for text_id, (number, grade, mark) in sorted(texts.items(), key=lambda x: x[1][0]):
-            answer = mark.in_words[:_CELL_MAX] + " ..." * (len(mark.in_words) > _CELL_MAX)
-            student, name = as_text(grade.student.id), as_prose(grade.student.name)
-            values = (student, name, number, mark.possible, as_prose(answer), "", "", text_id)
-            row = dict(zip(COLUMNS, map(str, values), strict=True))
-            kept.append([row.get(heading, "") for heading in headings])
-        if kept == old:
+        ours = _rows(versions)
+        wanted = _rows(each for each in versions if not each.replaced)
+        target = None
+        for table in self._tables:
+            if table.rows and self.path.exists() and table.path.samefile(self.path):
+                target = table
+                continue
+            for cells in table.records.values():
+                wanted.pop(cells["text id"], None)
+        headings: Sequence[str] = COLUMNS
+        rows: dict[int, Sequence[str]] = {1: COLUMNS}
+        unneeded = []
+        if target:
+            headings, separator = target.headings, target.separator
+            rows = {number: row.typed for number, row in target.rows.items()}
+            for number, cells in target.records.items():
+                if wanted.pop(cells["text id"], None) or cells["text id"] not in ours:
+                    continue
+                written = map(clean, _in_order(ours[cells["text id"]], headings))
+                if [*filter(None, written)] == [*filter(None, target.rows[number].cells)]:
+                    unneeded.append(rows.pop(number))
+        if not wanted and not unneeded:
             return None
         out = io.StringIO()
-        csv.writer(out, delimiter=separator).writerows(kept)
+        writer = csv.writer(out, delimiter=separator)
+        writer.writerows(rows.values())
+        for row in sorted(wanted.values(), key=lambda row: int(row["question"])):
+            writer.writerow(_in_order(row, headings))
         return out.getvalue().encode("utf-8-sig")
 
 
@@ -129,7 +149,8 @@ def rewritten_answers(
         if file.work and file.work.sheet == own.name:
             for question, text in answers_in_words(own, file.work).items():
                 texts[normalize_id(file.work.student), question].add(_normalized(text))
-    for grade in (each.grade for each in versions):
+    for version in versions:
+        grade = version.grade
         for mark in grade.marks:
             texts[normalize_id(grade.student.id), mark.question].add(_normalized(mark.in_words))
     found: dict[str, set[str]] = {}
@@ -137,6 +158,25 @@ def rewritten_answers(
         if len(each - {""}) > 1:
             found.setdefault(student, set()).add(question)
     return found
+
+
+def _rows(versions: Iterable[Version]) -> dict[str, dict[str, str]]:
+    """Return the row that the grader writes for each text, by its text id."""
+    rows = {}
+    for version in versions:
+        grade = version.grade
+        student, name = as_text(grade.student.id), as_prose(grade.student.name)
+        for number, mark in enumerate(grade.marks, 1):
+            if mark.in_words:
+                answer = mark.in_words[:_CELL_MAX] + " ..." * (len(mark.in_words) > _CELL_MAX)
+                text_id = _text_id(grade, mark)
+                values = (student, name, number, mark.possible, as_prose(answer), "", "", text_id)
+                rows[text_id] = dict(zip(COLUMNS, map(str, values), strict=True))
+    return rows
+
+
+def _in_order(row: dict[str, str], headings: Sequence[str]) -> list[str]:
+    return [row.get(heading, "") for heading in headings]
 
 
 def _text_id(grade: Grade, mark: Mark) -> str:

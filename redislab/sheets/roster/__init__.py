@@ -1,7 +1,7 @@
-"""Parse a course's student roster (CSV or .xlsx), for making and grading exercise sheets.
+"""Read an instructor's tables, as CSV or .xlsx: the class list, the overrides and the words.
 
-Start with `classlist.py`, which takes the following steps.
-`table.py` turns delimited text into rows, and `workbook.py` does the same for .xlsx files.
+`files.py` reads each of them into rows, with `table.py` for text and `workbook.py` for .xlsx.
+`decisions.py` finds the columns of the overrides and the words. `classlist.py` finds the students:
 `headings.py` knows the headings and finds their row, `platforms.py` recognizes the exports of
 Canvas, Moodle and Blackboard, `columns.py` chooses the columns with IDs and names, and `rows.py`
 separates students from titles, totals and footers.

@@ -11,34 +11,19 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from redislab.sheets.roster.columns import Layout, detect_layout
-from redislab.sheets.roster.headings import id_rank, normalize_heading
+from redislab.sheets.roster.files import read_table
+from redislab.sheets.roster.headings import id_rank, is_known, normalize_heading
 from redislab.sheets.roster.platforms import Format, added_by_platform, participant_number
 from redislab.sheets.roster.rows import ValuePattern, non_student_reason
-from redislab.sheets.roster.table import (
-    FILE_BYTES_MAX,
-    ClassListError,
-    Row,
-    separator_in,
-    text_rows,
-)
-from redislab.sheets.roster.workbook import UNCALCULATED, worksheets
+from redislab.sheets.roster.table import ClassListError, Row, TableError
+from redislab.sheets.roster.workbook import UNCALCULATED
 from redislab.sheets.seeds import normalize_id, without_float_suffix
-from redislab.textfiles import EncodingError, TableEncoding, Text, decode_table
 
-__all__ = [
-    "ClassListError",
-    "Roster",
-    "Student",
-    "read_class",
-    "read_roster",
-    "students_in",
-]
+__all__ = ["ClassListError", "Roster", "Student", "read_roster"]
 
-ZIP_SIGNATURE = b"PK\x03\x04"
 _EMPTY_CELL_MARKERS = frozenset({"", "-", "--", "\u2013", "\u2014", "?", "n/a"})
 _CODE_FENCE = re.compile(r"(`{3,}|~{3,}) ?\w*")  # around a list that was copied from Markdown
 _SPREADSHEET_ERROR = re.compile(r"#(N/A|NAME\?|[A-Z/0]+!)")
-_NOT_A_TABLE = "it is not a table: export the class list as CSV or .xlsx"
 _LOST_CHARACTERS = (
     "Excel's plain CSV format writes ? for characters that it can't store, such as Chinese ones."
     ' Save the original list again as "CSV UTF-8" or .xlsx'
@@ -52,7 +37,7 @@ class Student:
     Attributes:
         id: The unique ID, as written in the list, but 4711 for 4711.0.
         name: The name, or "" if the list has none.
-        row: The line number in the file, from 1.
+        row: The row's number in a spreadsheet.
         aliases: Other identifiers in the row: the platform's user ID, a login, an email address.
     """
 
@@ -106,7 +91,7 @@ def read_roster(
     *,
     id_column: str | None = None,
     name_column: str | None = None,
-    encoding: TableEncoding = None,
+    encoding: str | None = None,
 ) -> Roster:
     """Read a class list from delimited text or an .xlsx workbook.
 
@@ -114,100 +99,40 @@ def read_roster(
         path: The file to read.
         id_column: The heading of the ID column, or its number from 1.
         name_column: The same for the names; separate several columns with commas.
-        encoding: The encoding of a file that isn't UTF-8, as for `decode_table`.
+        encoding: The encoding of a file that isn't Unicode.
 
     Raises:
         ClassListError: The file is not a class list, or two rows have the same student.
     """
     try:
-        data = _read_capped(path)
-    except OSError as failure:
-        raise ClassListError(f"{path}: {failure.strerror}") from failure
-    if not data.strip():
+        file = read_table(path, encoding, is_known)
+    except TableError as problem:
+        raise ClassListError(problem) from None
+    if not file.sheets:
         raise ClassListError(f"{path} is empty")
-    if len(data) > FILE_BYTES_MAX:
-        raise ClassListError(
-            f"{path} is larger than {FILE_BYTES_MAX // 10**6} MB, the limit for a class list"
-        )
+    title, *others = file.sheets
+    if others:
+        title = min(file.sheets, key=lambda x: _rank(file.sheets[x], id_column, name_column))
+    notes = [file.note] if file.note else []
     try:
-        if data.startswith(ZIP_SIGNATURE):
-            return _from_workbook(data, id_column, name_column)
-        return _from_text(_text_of(data, encoding), id_column, name_column)
-    except (ClassListError, EncodingError) as problem:
-        raise ClassListError(f"{path}: {problem}") from None
-
-
-def read_class(path: Path) -> list[Student]:
-    """Return the students of a class list, in list order.
-
-    Raises:
-        ClassListError: The file is not a class list, or two rows have the same student.
-    """
-    return read_roster(path).students
-
-
-def students_in(text: str) -> list[Student]:
-    """Parse the students from the text of a class list."""
-    return _from_rows(text_rows(text), None, None).students
-
-
-def _read_capped(path: Path) -> bytes:
-    """Read a file up to one byte past the size limit, so that an excess can be detected."""
-    with path.open("rb") as file:
-        return file.read(FILE_BYTES_MAX + 1)
-
-
-def _text_of(data: bytes, encoding: TableEncoding) -> Text:
-    """Decode a class list; raise ClassListError if it is a binary, HTML or PDF file."""
-    if data.startswith(b"\xd0\xcf\x11\xe0"):
-        raise ClassListError(
-            "it is a binary .xls workbook, or has a password: save it as CSV or as .xlsx without"
-            " a password"
-        )
-    if data.startswith((b"%PDF", b"{\\rtf")):
-        raise ClassListError(_NOT_A_TABLE)
-    text = decode_table(data, encoding)
-    if re.match(r"\s*<(\?xml|!doctype|html|table|meta|head)", text.content[:1000], re.IGNORECASE):
-        raise ClassListError(
-            "it is a web page or XML: open it in your spreadsheet program and save it as CSV"
-        )
-    if len(re.findall(r"[\x01-\x08]", text.content[:2000])) > 3:
-        raise ClassListError(_NOT_A_TABLE)
-    return text
-
-
-def _from_text(text: Text, id_column: str | None, name_column: str | None) -> Roster:
-    notes = [text.note] if text.note else []
-    try:
-        roster = _from_rows(text_rows(text.content), id_column, name_column)
+        roster = _from_rows(file.sheets[title], id_column, name_column)
     except ClassListError as problem:  # a wrong encoding hides the headings
-        raise ClassListError("\n  ".join([str(problem), *notes])) from None
-    return replace(roster, remarks=(*notes, *roster.remarks), separator=separator_in(text.content))
+        where = title and f'worksheet "{title}": '
+        raise ClassListError("\n  ".join([f"{path}: {where}{problem}", *notes])) from None
+    if unread := ", ".join(f'"{each}"' for each in file.sheets if each != title):
+        notes.append(f'Read worksheet "{title}" only, and not {unread}.')
+    return replace(roster, remarks=(*notes, *roster.remarks), separator=file.separator)
 
 
-def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) -> Roster:
-    """Read the first worksheet with a heading for IDs, else the first with any known heading."""
-    sheets = worksheets(data)
-    if not sheets:
-        raise ClassListError("it lists no students")
-
-    def worksheet_rank(title: str) -> int:
-        try:
-            layout = detect_layout(sheets[title], id_column, name_column)
-        except ClassListError:
-            return 3
-        if id_rank(layout.heading(layout.ids[0])) is not None:
-            return 0
-        return 1 if layout.headings else 2
-
-    title = min(sheets, key=worksheet_rank) if len(sheets) > 1 else next(iter(sheets))
+def _rank(rows: list[Row], id_column: str | None, name_column: str | None) -> int:
+    """Rank a worksheet: first one with a heading for IDs, then one with any known heading."""
     try:
-        roster = _from_rows(sheets[title], id_column, name_column)
-    except ClassListError as problem:
-        raise ClassListError(f'worksheet "{title}": {problem}') from None
-    others = ", ".join(f'"{each}"' for each in sheets if each != title)
-    remarks = [f'Read worksheet "{title}" only, and not {others}.'] if others else []
-    return replace(roster, remarks=(*remarks, *roster.remarks))
+        layout = detect_layout(rows, id_column, name_column)
+    except ClassListError:
+        return 3
+    if id_rank(layout.heading(layout.ids[0])) is not None:
+        return 0
+    return 1 if layout.headings else 2
 
 
 def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) -> Roster:

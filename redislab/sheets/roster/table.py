@@ -1,4 +1,4 @@
-"""Split a student roster's CSV text into rows of cells, whatever its separator.
+"""Split a table's CSV text into rows of cells, whatever its separator.
 
 Every cell stays text, so student numbers keep their leading zeros.
 """
@@ -7,30 +7,33 @@ import csv
 import io
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from itertools import islice
 
-from redislab.sheets.roster.headings import is_known
-
-FILE_BYTES_MAX = 10_000_000
 ROWS_MAX = 20_000
 CELLS_MAX = 1_000_000
 _SNIFF_CHARACTERS = 200_000
-_END_OF_TEXT_MARKER = "\x03"
+_SEP_DECLARATION = re.compile(r'"?sep=([^"\r\n])"?[ \t]*(?:\r\n?|\n|$)')  # as Excel takes it
 
 
-class ClassListError(ValueError):
-    """The class list cannot be used; the message names the row and the cause."""
+class TableError(ValueError):
+    """A table cannot be used; the message names the row and the cause."""
+
+
+class ClassListError(TableError):
+    """A table cannot be used as the class list."""
 
 
 @dataclass(frozen=True)
 class Row:
-    """A row that is not empty: its line in the file, from 1, and its cells."""
+    """A row that is not empty: its number in a spreadsheet, and its cells, clean and as typed."""
 
     line: int
     cells: tuple[str, ...]
+    typed: tuple[str, ...]
 
     def cell(self, column: int) -> str:
         """Return the text in a column, or "" beyond the end of the row."""
@@ -47,27 +50,17 @@ def collect(lines: Iterable[tuple[int, Sequence[str]]]) -> list[Row]:
     for line, raw in lines:
         count += len(raw) or 1
         if count > CELLS_MAX:
-            raise ClassListError(
-                f"it has more than {CELLS_MAX:,} cells, the limit for a class list"
-            )
-        cells = tuple(map(_clean, raw)) if any(raw) else ()
-        if any(cells):
-            rows.append(Row(line, cells))
+            raise TableError(f"it has more than {CELLS_MAX:,} cells, the limit for a table")
+        if any(raw) and any(cells := tuple(map(clean, raw))):
+            rows.append(Row(line, cells, tuple(raw)))
         if len(rows) > ROWS_MAX:
-            raise ClassListError(f"it has more than {ROWS_MAX:,} rows, the limit for a class list")
+            raise TableError(f"it has more than {ROWS_MAX:,} rows, the limit for a table")
     return rows
 
 
-def text_rows(text: str) -> list[Row]:
-    """Split delimited text into rows."""
-    return collect(_parse_csv_lines(text.replace("\0", "")))
-
-
-def separator_in(text: str) -> str:
-    """Return the declared separator, or else the one that yields known headings or even rows."""
-    declared = _sep_declaration(text)
-    if declared:
-        return declared[1]
+def split_text(text: str, is_heading: Callable[[str], bool]) -> tuple[list[Row], str]:
+    """Return the rows, and the separator: the declared one, or one that yields headings."""
+    text = text.replace("\0", "")
 
     def delimiter_score(mark: str) -> tuple[int, int, int]:
         rows: list[list[str]] = []
@@ -78,44 +71,33 @@ def separator_in(text: str) -> str:
         if not rows:
             return 0, 0, 0
         width, count = Counter(map(len, rows)).most_common(1)[0]
-        return max(sum(map(is_known, row[:50])) for row in rows), count, width
+        return max(sum(map(is_heading, row[:50])) for row in rows), count, width
 
-    return max(",;\t|", key=delimiter_score)
-
-
-def _sep_declaration(text: str) -> re.Match[str] | None:
-    """Match the `sep=` line with which a file declares its separator to Excel."""
-    return re.match(r'"?sep=([^"\r\n])"?[ \t]*(?:\r\n?|\n|$)', text)
+    if declared := _SEP_DECLARATION.match(text):
+        return collect(_csv_lines(text[declared.end() :], declared[1])), declared[1]
+    separator = max(",;\t|", key=delimiter_score)
+    return collect(_csv_lines(text, separator)), separator
 
 
-def _parse_csv_lines(text: str) -> Iterator[tuple[int, list[str]]]:
-    declared = _sep_declaration(text)
-    first = 2 if declared else 1
-    # An unclosed quote swallows the students below it. Then it also swallows this end mark.
-    body = (
-        text[declared.end() if declared else 0 :].replace(_END_OF_TEXT_MARKER, "")
-        + "\n"
-        + _END_OF_TEXT_MARKER
-    )
-    separator = separator_in(text)
-    reader = csv.reader(
-        io.StringIO(body, newline=""), delimiter=separator, skipinitialspace=separator != " "
-    )
-    line = first
-    try:
-        for cells in reader:
-            if cells == [_END_OF_TEXT_MARKER]:
-                return
-            if cells and cells[-1].endswith(_END_OF_TEXT_MARKER):
-                raise ClassListError(f"row {line} opens a quotation mark and never closes it")
-            yield line, cells
-            line = first + reader.line_num
-    except csv.Error as failure:
-        raise ClassListError(f"row {line}: {failure}") from failure
-
-
-def _clean(cell: str) -> str:
+def clean(cell: str) -> str:
     """Remove extra spaces, and the guards that keep a spreadsheet from calculating with a cell."""
     text = " ".join(cell.replace("\ufeff", "").split())
     guarded = re.fullmatch(r'="(.*)"', text)
     return guarded[1] if guarded else text.removeprefix("'")
+
+
+def _csv_lines(text: str, separator: str) -> Iterator[tuple[int, list[str]]]:
+    lines = [*io.StringIO(text, newline=""), "\n"]
+    parse = partial(csv.reader, delimiter=separator, skipinitialspace=separator != " ")
+    reader, number, start = parse(lines), 1, 0
+    try:
+        for cells in reader:
+            # An open quote swallows the lines below it, up to the end or the next quoted cell.
+            if reader.line_num > start + 1:
+                next(parse(lines[start : reader.line_num], strict=True))
+            yield number, cells
+            number, start = number + 1, reader.line_num
+    except csv.Error as failure:
+        raise TableError(
+            f"row {number} opens a quotation mark and never closes it, or is too long ({failure})"
+        ) from None

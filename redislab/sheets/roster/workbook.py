@@ -1,4 +1,4 @@
-"""Read a student roster's .xlsx worksheets as rows of text, as a spreadsheet would show them."""
+"""Read the worksheets of an .xlsx file as rows of text, as a spreadsheet would show them."""
 
 import io
 import re
@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from typing import Any
 
-from redislab.sheets.roster.table import CELLS_MAX, ClassListError, Row, collect
+from redislab.sheets.roster.table import CELLS_MAX, Row, TableError, collect
 
 UNPACKED_BYTES_MAX = 20_000_000
 WORKSHEETS_MAX = 50
@@ -27,32 +27,30 @@ def worksheets(data: bytes) -> dict[str, list[Row]]:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # about styles and extensions, which don't matter here
             return _read_worksheets(data)
-    except ClassListError:
+    except TableError:
         raise
     except Exception as failure:  # zipfile, the XML parser and openpyxl each raise their own
-        raise ClassListError(f"it is not a readable .xlsx workbook: {_RESAVE_ADVICE}") from failure
+        raise TableError(f"it is not a readable .xlsx workbook: {_RESAVE_ADVICE}") from failure
 
 
 def _check_archive(data: bytes) -> None:
-    """Raise ClassListError if a zip file is too large unpacked or is not an .xlsx workbook."""
+    """Raise TableError if a zip file is too large unpacked or is not an .xlsx workbook."""
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         members = archive.infolist()
     # zipfile stops at a member's declared size, so an archive gains nothing by understating it.
     if sum(each.file_size for each in members) > UNPACKED_BYTES_MAX:
-        raise ClassListError(
-            f"it unpacks to more than {UNPACKED_BYTES_MAX // 10**6} MB, the limit for a class list"
+        raise TableError(
+            f"it unpacks to more than {UNPACKED_BYTES_MAX // 10**6} MB, the limit for a table"
         )
     if not any(each.filename.startswith("xl/") for each in members):
-        raise ClassListError(
-            f"it is an archive or a document, not an .xlsx workbook: {_RESAVE_ADVICE}"
-        )
+        raise TableError(f"it is an archive or a document, not an .xlsx workbook: {_RESAVE_ADVICE}")
 
 
 def _read_worksheets(data: bytes) -> dict[str, list[Row]]:
     try:
         from openpyxl import load_workbook
     except ImportError:
-        raise ClassListError(
+        raise TableError(
             "reading .xlsx needs openpyxl: run `pip install openpyxl`, or save it as CSV"
         ) from None
     # openpyxl gives either the stored results or the formulas, and only both together tell an
@@ -63,7 +61,7 @@ def _read_worksheets(data: bytes) -> dict[str, list[Row]]:
     ):
         visible = [each for each in results.worksheets if each.sheet_state == "visible"]
         if len(visible) > WORKSHEETS_MAX:
-            raise ClassListError(f"it has more than {WORKSHEETS_MAX} worksheets: {_RESAVE_ADVICE}")
+            raise TableError(f"it has more than {WORKSHEETS_MAX} worksheets: {_RESAVE_ADVICE}")
         seen: Counter[str] = Counter()
         found = {each.title: collect(_lines(each, formulas[each.title], seen)) for each in visible}
     return {title: rows for title, rows in found.items() if rows}
@@ -71,15 +69,13 @@ def _read_worksheets(data: bytes) -> dict[str, list[Row]]:
 
 def _lines(results: Any, formulas: Any, seen: Counter[str]) -> Iterator[tuple[int, list[str]]]:
     """The lines of a worksheet. `seen` counts the cells and gaps of the whole workbook."""
-    # Some programs declare a worksheet smaller than it is, which would cut students off.
+    # Some programs declare a worksheet smaller than it is, which would cut rows off.
     results.reset_dimensions()
     formulas.reset_dimensions()
     for line, rows in enumerate(zip(results.rows, formulas.rows, strict=True), 1):
         seen["cells" if rows[0] else "gaps"] += len(rows[0]) or 1
         if seen["cells"] > CELLS_MAX or seen["gaps"] > _GAPS_MAX:
-            raise ClassListError(
-                f"it has more than {CELLS_MAX:,} cells, the limit for a class list"
-            )
+            raise TableError(f"it has more than {CELLS_MAX:,} cells, the limit for a table")
         if rows[0]:
             yield line, [_cell_text(*cells) for cells in zip(*rows, strict=True)]
 

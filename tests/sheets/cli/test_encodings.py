@@ -1,4 +1,4 @@
-"""A table that can be read in two ways is asked about, once. Other guesses are shown."""
+"""A table that isn't Unicode is asked about, once. Other guesses are shown."""
 
 import argparse
 import json
@@ -12,9 +12,6 @@ import pytest
 from redislab.caching.eviction import command as cache_size
 from redislab.cli import main
 from redislab.sheets.cli import command as sheets
-from redislab.sheets.cli import command_grade
-from redislab.sheets.cli.encodings import remember_encoding, table_encoding
-from redislab.sheets.course.outputs import recorded_encoding
 from redislab.sheets.roster.classlist import ClassListError, read_roster
 from redislab.sheets.submissions.submission import read
 from redislab.textfiles import EncodingError, decode, decode_table
@@ -25,6 +22,7 @@ NAMES = {
     "gbk": ["王芳", "李娜", "张伟"],
     "big5": ["陳怡君", "林志豪", "黃雅婷"],
     "cp1250": ["Łukasz Wójcik", "Michał Dąbrowski", "Jiří Dvořák"],
+    "cp1252": ["Jörg Müller", "José García", "Zoë Lefèvre"],
     "cp1251": ["Иван Петров", "Анна Смирнова", "Юлия Попова"],
     "mac-roman": ["Jörg Müller", "José García", "François Lefèvre"],
     "cp932": ["髙橋 一郎", "佐藤 花子", "鈴木 太郎"],
@@ -55,12 +53,11 @@ def test_the_question_shows_a_name_beside_the_option_that_reads_it(encoding, cou
     assert decode_table(data, option).content == data.decode(encoding)
 
 
-@pytest.mark.parametrize(
-    "encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32", "utf-16-le", "utf-16-be", "cp1252"]
-)
-def test_unicode_and_a_plainly_western_table_need_no_question(encoding):
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])
+@pytest.mark.parametrize("remembered", [None, "gbk"])
+def test_unicode_needs_no_question(encoding, remembered):
     data = table(["Ann", "Jörg Müller", "José García"], encoding)
-    assert decode_table(data, None).content == data.decode(encoding)
+    assert decode_table(data, remembered).content == data.decode(encoding)
 
 
 @pytest.fixture
@@ -100,46 +97,11 @@ def test_a_later_option_replaces_a_wrong_answer(make):
     assert make(WESTERN, "cp1252") == WESTERN
 
 
-def test_an_answer_that_was_needless_or_led_to_an_error_is_not_remembered(make):
-    assert make(["王芳"], "utf-8", "--encoding", "gbk") == ["王芳"]
-    assert make(["Jörg Müller"], "cp1252", "--encoding", "cp1252") == ["Jörg Müller"]
+def test_an_answer_that_led_to_an_error_is_not_remembered(make):
+    assert make(["Ann"], "utf-8") == ["Ann"]
     assert "not valid gbk" in make(["José"], "cp1252", "--encoding", "gbk")
     assert "no column" in make(["王芳"], "gbk", "--encoding", "gbk", "--id-column", "nothing")
-    assert recorded_encoding(None) is None
-
-
-@pytest.mark.parametrize(
-    ("first", "names", "later"),
-    [
-        ("cp1250", WESTERN, "cp1252"),
-        ("cp1250", ["Très bien"], "cp1252"),
-        ("cp1251", ["José"], "cp1252"),
-        ("gbk", NAMES["big5"], "big5"),
-        ("mac-roman", ["Jörg Müller"], "cp1252"),
-    ],
-)
-def test_a_table_in_another_encoding_than_the_remembered_one_is_asked_about(
-    make, first, names, later
-):
-    make(NAMES[first][:1], first, "--encoding", first)
-    assert len(choices(make(names, later))) > 1
-
-
-def test_a_remembered_answer_serves_other_tables_that_the_guess_agrees_on(make):
-    make(["王芳"], "gbk", "--encoding", "gbk")
-    encoding = table_encoding(argparse.Namespace(encoding=None, key=None))
-    for text, saved_as in [("口试成绩很好", "gbk"), ("José", "cp1252"), ("Très bien", "utf-8")]:
-        assert text in decode_table(table([text], saved_as), encoding).content
-
-
-def test_an_answer_for_the_overrides_is_remembered(make):
-    make(["Ann"], "utf-8")
-    data = f"{OVERRIDES}1001,5,,2,,Świetna odpowiedź\n".encode("cp1250")
-    Path("overrides.csv").write_bytes(data)
-    options = argparse.Namespace(encoding="cp1250", key=None, students=None, overrides=None)
-    remember_encoding(options)
-    options.encoding = None
-    assert "Świetna odpowiedź" in decode_table(data, table_encoding(options)).content
+    assert "gb18030" in choices(make(["王芳"], "gbk"))
 
 
 def notebook(comment):
@@ -177,16 +139,12 @@ def test_every_command_that_guesses_is_tested():
     assert found == set(COMMANDS)
 
 
-def interrupt(*_, **__):
-    raise KeyboardInterrupt
-
-
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("command", "file"), [(name, file) for name in COMMANDS for file in COMMANDS[name][1]]
 )
-def test_a_guess_is_shown_and_can_be_overridden(tmp_path, monkeypatch, capsys, command, file):
+def test_an_encoding_is_asked_for_or_shown(tmp_path, monkeypatch, capsys, command, file):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(command_grade, "grade", interrupt)  # all files are read by then
     (tmp_path / "course.key").write_text(COURSE_KEY, encoding="utf-8")
 
     def notes(encoding, *options):
@@ -194,13 +152,18 @@ def test_a_guess_is_shown_and_can_be_overridden(tmp_path, monkeypatch, capsys, c
             (tmp_path / name).write_text(text("Müller"), encoding if name == file else "utf-8")
         main([*command.split(), *COMMANDS[command][0], *options])
         output = capsys.readouterr()
-        assert "redislab" not in output.err
+        if "redislab" in output.err:
+            return choices(output.err)
         return [part.partition(". If")[0] for part in output.out.split("Decoded as ")[1:]]
 
     assert notes("utf-8") == notes("utf-16") == []
-    (guess,) = notes("cp1252")
-    assert guess in {'cp1252: "Müller"', 'cp1250: "Müller"'}
+    if file.endswith(".csv"):
+        assert "Müller" in notes("cp1252").values()
+    else:
+        assert notes("cp1252") in (['cp1252: "Müller"'], ['cp1250: "Müller"'])
     assert notes("cp850", "--encoding", "cp850") == ['cp850: "Müller"']
+    if file.endswith(".csv"):
+        assert notes("cp850") == ['cp850: "Müller"']
 
 
 @pytest.mark.parametrize("name", ["klingon", "hex", "rot13", ""])

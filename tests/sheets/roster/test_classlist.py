@@ -2,7 +2,7 @@
 
 import pytest
 
-from redislab.sheets.roster.classlist import ClassListError, read_class, read_roster
+from redislab.sheets.roster.classlist import ClassListError, read_roster
 from redislab.sheets.seeds import normalize_id, seed_of
 
 GERMAN_LIST = (
@@ -27,7 +27,7 @@ GERMAN_LIST = (
 def test_class_lists_are_parsed_in_any_encoding_and_dialect(tmp_path, text, encoding, expected):
     path = tmp_path / "class.csv"
     path.write_bytes(text.encode(encoding))
-    students = read_roster(path, encoding=None if encoding == "cp1252" else encoding).students
+    students = read_roster(path, encoding=encoding).students
     assert [(each.id, each.name) for each in students] == expected
 
 
@@ -47,14 +47,14 @@ def test_invalid_class_list_error_names_the_row_and_the_cause(tmp_path, text, re
     path = tmp_path / "class.csv"
     path.write_text(text, encoding="utf-8")
     with pytest.raises(ClassListError) as refusal:
-        read_class(path)
+        read_roster(path)
     assert reason in str(refusal.value)
 
 
 def test_class_list_separator_is_detected(tmp_path):
     path = tmp_path / "class.csv"
     path.write_text(GERMAN_LIST, encoding="cp1252")
-    assert read_roster(path).separator == ";"
+    assert read_roster(path, encoding="cp1252").separator == ";"
 
 
 def test_seed_depends_on_student_sheet_and_key():

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from redislab.sheets.roster.classlist import students_in
 from redislab.sheets.seeds import normalize_id, seed_of
+from tests.sheets.roster.class_lists import students_in
 from tests.sheets.sample_submissions import gradebook, match_and_grade, notebook_json, write_files
 from tests.sheets.students import COURSE_KEY
 

@@ -7,7 +7,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from redislab.sheets.roster.classlist import ClassListError, read_roster, students_in
+from redislab.sheets.roster.classlist import ClassListError, read_roster
+from tests.sheets.roster.class_lists import students_in
 
 CANVAS_EXPORT = """\
 Student,ID,SIS User ID,SIS Login ID,Section,Sheet 1 (70),Current Score
@@ -114,7 +115,7 @@ def ids_and_names(students):
 def test_exports_give_students_and_aliases(tmp_path, text, encoding, platform, expected):
     path = tmp_path / "class.csv"
     path.write_bytes(text.encode(encoding))
-    roster = read_roster(path, encoding=encoding if encoding in {"gbk", "euc_kr"} else None)
+    roster = read_roster(path, encoding=None if "utf" in encoding else encoding)
     assert [(each.id, each.name, each.aliases) for each in roster.students] == expected
     assert roster.platform == platform
 
@@ -261,6 +262,7 @@ def test_columns_are_chosen_by_heading_or_number(tmp_path, id_column, name_colum
         ("id,name\n70001,Ida\n,Max Page\n", {}, "row 3 has no student number"),
         ("id,name\n70001,Ida\n#N/A,Max\n", {}, "row 3: the ID is the spreadsheet error #N/A"),
         ('id,name\n1,"Ida\n2,Max\n', {}, "row 2 opens a quotation mark"),
+        ('id,name\n1,"Ida\n2,Max\n3,"Kay, Jo"\n', {}, "row 2 opens a quotation mark"),
         (b"\xd0\xcf\x11\xe0\xa1\xb1", {}, "binary .xls"),
         ("<html><table><tr><td>1", {}, "web page"),
         ("%PDF-1.7\n", {}, "not a table"),

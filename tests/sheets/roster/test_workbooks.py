@@ -98,7 +98,7 @@ def test_a_single_worksheet_is_named_only_in_an_error(tmp_path):
     assert read_roster(saved(tmp_path, workbook_of(["IDs"]))).remarks == ()
     with pytest.raises(ClassListError, match='worksheet "No students": it has headings but no'):
         read_roster(saved(tmp_path, workbook_of(["No students"])))
-    with pytest.raises(ClassListError, match="it lists no students"):
+    with pytest.raises(ClassListError, match="is empty"):
         read_roster(saved(tmp_path, workbook_of([])))
 
 
@@ -121,7 +121,7 @@ def test_a_wrong_declared_size_loses_no_student(tmp_path):
         (b"<v>7</v>", b"<v>2026000000000000000</v>", "long number mangled"),
         (b"</sheetData>", b"", "not a readable .xlsx"),
         (b"</sheetData>", b" " * 20_000_000, "unpacks to more than 20 MB"),
-        (b'<row r="2"', b'<row r="2000000000"', "the limit for a class list"),
+        (b'<row r="2"', b'<row r="2000000000"', "the limit for a table"),
     ],
     ids=["digits", "broken", "bomb", "gap"],
 )
