@@ -1,14 +1,14 @@
 """Write exercise sheet points as a gradebook file for an LMS (Canvas, Moodle or Blackboard).
 
-The file has the columns that identify students and a single column of grades. The export's other
-grades are left out, because importing them would undo every change made since the download.
+The file has the columns that identify students, a single column of grades, and only the rows that
+change. Importing any other cell, even an empty one, would undo a change made since the download.
 """
 
 import csv
 import io
 import re
 import unicodedata
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from redislab.sheets.grader.grades import as_text
@@ -22,7 +22,7 @@ from redislab.sheets.roster.headings import (
 )
 from redislab.sheets.roster.platforms import Format, export_time_column, is_points_row
 from redislab.sheets.roster.table import Row
-from redislab.sheets.seeds import normalize_id, without_float_suffix
+from redislab.sheets.seeds import without_float_suffix
 
 _GRADE_HEADINGS = heading_set(
     "grade, bewertung, note, calificación, valutazione, nota, cijfer, оценка, 成绩, 評点"
@@ -41,31 +41,26 @@ _NON_POINT_GRADE_TYPES = heading_set(
 _COMPUTED_COLUMN_HEADING = re.compile(
     r"(Current|Final) (Score|Points|Grade)$|^Course total|^(Weighted )?Total \[|Total Pts: up to"
 )
-_EXCUSED_MARKERS = heading_set("ex, excused, exempt")
+_EMPTY_CELLS = frozenset({"", "-"})
+# Blackboard's. It adds the grade of an earlier attempt, if there is one: "Needs Grading(85.00)".
+_PLACEHOLDER = re.compile(r"(?i)(?:needs grading|needs marking|in progress)\s*(?:\((.+)\))?")
+
+
+@dataclass(frozen=True)
+class Kept:
+    """An exported cell that stays, and the points, on the same scale, that would replace it."""
+
+    cell: str
+    points: str
 
 
 @dataclass(frozen=True)
 class Export:
-    """A CSV file to import.
-
-    Attributes:
-        data: Its content.
-        notes: What the instructor should know about it.
-        edits: The exported cells that were set by hand and differ from the points, by student.
-        reverted: The students whose cell has points that a later run has replaced. Either those
-            weren't imported, or somebody has set the cell back.
-        excused: The students whom the export shows as excused.
-    """
+    """A CSV file to import, notes for the instructor, and the cells that differ but stay."""
 
     data: bytes
     notes: tuple[str, ...]
-    edits: Mapping[Student, str]
-    reverted: Sequence[Student]
-    excused: Sequence[Student]
-
-
-type Written = Mapping[str, Sequence[tuple[float, float]]]
-"""The points that were written for each normalized ID, oldest first, and what they were out of."""
+    kept: Mapping[Student, Kept]
 
 
 def export(
@@ -75,7 +70,8 @@ def export(
     points: Mapping[str, float | None],
     *,
     column: str | None = None,
-    written: Written | None = None,
+    replace_grades: bool = False,
+    missing: Collection[str] = (),
 ) -> Export:
     """Fill in one gradebook item. Points are scaled if the export shows another maximum.
 
@@ -83,15 +79,16 @@ def export(
         roster: The class list, ideally a fresh export from the platform.
         item: The name of the gradebook item, such as "Sheet 3".
         possible: The sheet's maximum points.
-        points: The points by `Student.id`. A student who is missing or has None keeps their cell.
+        points: The points by `Student.id`. A student who has none keeps their cell.
         column: The column to fill, by heading or number, if it is not named like `item`.
-        written: What earlier runs wrote. Any other value in the export was set by hand, and stays.
+        replace_grades: Whether points replace a number. Text, such as an excuse, always stays.
+        missing: The IDs whose 0 only says that nothing was handed in. It fills only an empty cell.
 
     Raises:
         ClassListError: The column is missing, ambiguous, or cannot take points. This does not
             depend on `points`, so a call with no points detects it before any grading.
     """
-    draft = _Draft(roster, item, possible, points, column, written or {})
+    draft = _Draft(roster, item, possible, column, _Points(points, missing, replace_grades))
     write = {
         Format.CANVAS: _export_canvas,
         Format.MOODLE_GRADES: _export_moodle_grades,
@@ -100,28 +97,38 @@ def export(
         Format.PLAIN: _export_plain,
     }[roster.layout.format]
     data = write(draft)
-    return Export(data, tuple(draft.notes), draft.edits, draft.reverted, draft.excused)
+    return Export(data, tuple(draft.notes), draft.kept)
+
+
+@dataclass(frozen=True)
+class _Points:
+    """The points to write, and the rule for which cells they may replace."""
+
+    by_id: Mapping[str, float | None]
+    missing: Collection[str]
+    replace_grades: bool
+
+    def may_replace(self, student: Student, cell: str) -> bool:
+        if cell in _EMPTY_CELLS:
+            return True
+        if student.id in self.missing:
+            return False  # the platform has a grade or a hand-in that the grader hasn't seen
+        if _grade_in(cell) is not None:
+            return self.replace_grades
+        return _PLACEHOLDER.fullmatch(cell) is not None
 
 
 class _Draft:
     """The state shared by all formats: the column to fill, its new cells, and the notes so far."""
 
     def __init__(
-        self,
-        roster: Roster,
-        item: str,
-        possible: float,
-        points: Mapping[str, float | None],
-        choice: str | None,
-        written: Written,
+        self, roster: Roster, item: str, possible: float, choice: str | None, points: _Points
     ) -> None:
         self.roster, self.layout = roster, roster.layout
-        self.possible, self.points, self.written = possible, points, written
-        self.edits: dict[Student, str] = {}
-        self.reverted: list[Student] = []
-        self.excused: list[Student] = []
+        self.possible, self.points = possible, points
+        self.kept: dict[Student, Kept] = {}
         by_line = {row.line: row for row in self.layout.rows}
-        self.rows = [by_line[each.row] for each in roster.students]
+        self.rows = {each: by_line[each.row] for each in roster.students}
         self.column = _grade_column(self.layout, item, choice)
         self.heading = item if self.column is None else self.layout.heading(self.column) or item
         self.notes: list[str] = []
@@ -135,47 +142,35 @@ class _Draft:
             if _tokens(item) in _tokens(heading)
         )
 
-    def grades(self, maximum: float | None = None, *, blank: str = "") -> list[str]:
-        """Return each student's cell, scaled to the platform's `maximum` if it has one."""
+    def grades(self, maximum: float | None = None) -> dict[Student, str]:
+        """Return the cells that change, scaled to the platform's `maximum` if it has one."""
         factor = maximum / self.possible if maximum and self.possible else 1
         if factor != 1:
             self.notes.append(
                 f"The sheet has {self.possible:g} points and the gradebook's maximum is"
                 f" {maximum:g}, so the points are scaled: {self.possible:g} becomes {maximum:g}."
             )
-        cells = []
-        replaced, unchanged = [], []
-        for student, row in zip(self.roster.students, self.rows, strict=True):
-            old = "" if self.column is None else row.cell(self.column)
-            old_number = _number(old)
-            earned = self.points.get(student.id)
-            kept = old.replace(",", ".") if re.fullmatch(r"\d+,\d+", old) else old or blank
-            cell = kept if earned is None else _format_points(earned * factor)
-            ours = [
-                float(_format_points(points * maximum / possible if maximum else points))
-                for points, possible in self.written.get(normalize_id(student.id), ())
-            ]
+        cells, replaced = {}, []
+        for student in self.rows:
+            earned = self.points.by_id.get(student.id)
             if earned is None:
-                unchanged += [] if old_number is None else [student]
-            elif normalize_heading(old) in _EXCUSED_MARKERS:
-                self.excused.append(student)
-                cell = kept
-            elif old not in {"", "-"} and old_number != float(cell):
-                if old_number in ours:
-                    replaced.append(f"{student} ({old} -> {cell})")
-                    self.reverted += [student] * (old_number != ours[-1])
-                else:
-                    self.edits[student], cell = old, kept
-            cells.append(cell)
-        self.note("Excused in the gradebook, so left unchanged", self.excused)
+                continue
+            old, new = self.exported(student), _format_points(earned * factor)
+            if _grade_in(old) == float(new):
+                continue
+            if not self.points.may_replace(student, old):
+                self.kept[student] = Kept(old, new)
+                continue
+            cells[student] = new
+            if _grade_in(old) is not None:
+                replaced.append(f"{student} ({old} -> {new})")
+        self.notes.append(f"It changes {len(cells)} of {len(self.rows)} cells.")
         self.note("The new points replace a different grade for", replaced)
-        self.note("No new points, so the file repeats the exported grade for", unchanged)
-        known = {each.id for each in self.roster.students}
-        unknown = [student_id for student_id, earned in self.points.items() if earned is not None]
-        self.note(
-            "Not in the class list, so not in the file", [u for u in unknown if u not in known]
-        )
         return cells
+
+    def exported(self, student: Student) -> str:
+        """Return the grade cell that the class list has for a student."""
+        return "" if self.column is None else self.rows[student].cell(self.column)
 
     def note(self, text: str, students: Sequence[Student | str]) -> None:
         """Add a note that lists students, if there are any."""
@@ -184,33 +179,31 @@ class _Draft:
 
     def students_without(self, column: int) -> list[Student]:
         """Return the students whose cell in a column is blank."""
-        pairs = zip(self.roster.students, self.rows, strict=True)
-        return [student for student, row in pairs if not row.cell(column)]
+        return [student for student, row in self.rows.items() if not row.cell(column)]
 
     def cell(self, row: Row, column: int) -> str:
         """Return a cell of the class list. A platform doesn't find the user 4711 under 4711.0."""
         text = row.cell(column)
         return without_float_suffix(text) if column in self.layout.identifiers else text
 
-    def table(self, columns: Sequence[int | None], grades: Sequence[str]) -> list[list[str]]:
-        """Return the headings and a row per student. None in `columns` is the grade column."""
+    def table(
+        self, columns: Sequence[int | None], grades: Mapping[Student, str]
+    ) -> list[list[str]]:
+        """Return the headings and a row per grade. None in `columns` is the grade column."""
         keys = set(self.layout.identifiers) - set(self.layout.names)
 
         def cell(row: Row, at: int) -> str:
             text = self.cell(row, at)
             # The platform matches identifiers exactly, and these characters call no function.
-            return (
-                text if at in keys and re.fullmatch(r"[\w.@+-]+", text) else _escape_formula(text)
-            )
+            if at in keys and re.fullmatch(r"[\w.@+-]+", text):
+                return text
+            return _escape_formula(text)
 
         headings = [self.heading if at is None else self.layout.heading(at) for at in columns]
-        return [
-            [_escape_formula(each) for each in headings],
-            *(
-                [_escape_formula(grade) if at is None else cell(row, at) for at in columns]
-                for row, grade in zip(self.rows, grades, strict=True)
-            ),
-        ]
+        table = [[_escape_formula(each) for each in headings]]
+        for student, grade in grades.items():
+            table.append([grade if at is None else cell(self.rows[student], at) for at in columns])
+        return table
 
     def identity_columns(self) -> list[int]:
         """Return the columns with names and identifiers."""
@@ -248,15 +241,12 @@ def _export_moodle_grades(draft: _Draft) -> bytes:
         layout.identifiers, key=lambda at: (len(draft.students_without(at)), at not in emails)
     )
     # With this column, Moodle refuses to overwrite grades that changed after the export.
-    exported = export_time_column(layout.headings, draft.rows)
+    exported = export_time_column(layout.headings, list(draft.rows.values()))
     columns = [*identity, None, *([] if exported is None else [exported])]
-    table = draft.table(columns, draft.grades(blank="-"))
-    unmatched = draft.students_without(key)
+    grades, unmatched = draft.grades(), draft.students_without(key)
     draft.note(f'Moodle cannot match students without "{layout.heading(key)}"', unmatched)
-    left_out = {each.row for each in unmatched}
-    rows = [
-        cells for cells, row in zip(table[1:], draft.rows, strict=True) if row.line not in left_out
-    ]
+    for student in unmatched:
+        grades.pop(student, None)
     target = "a new grade item" if draft.column is None else "its grade item"
     draft.notes += [
         _unknown_maximum_note(draft),
@@ -271,11 +261,11 @@ def _export_moodle_grades(draft: _Draft) -> bytes:
             "Moodle refuses the file if one of these grades changed after the export, as it has"
             " when you regrade: export again, or check Force import."
         )
-    return _csv([table[0], *rows])
+    return _csv(draft.table(columns, grades))
 
 
 def _export_moodle_worksheet(draft: _Draft) -> bytes:
-    layout, first = draft.layout, draft.rows[0]
+    layout, first = draft.layout, draft.rows[draft.roster.students[0]]
     assert draft.column is not None
     # Moodle puts the maximum right after the grade, in any language.
     beside = next(iter(layout.columns_with(_MAX_GRADE_HEADINGS)), draft.column + 1)
@@ -299,17 +289,10 @@ def _export_moodle_worksheet(draft: _Draft) -> bytes:
     grades = draft.grades(maximum)
     table = draft.table(columns, grades)
     # Moodle's importer tests the parsed number for truth, so no spelling of 0 gets through.
-    zeros = [
-        student
-        for student, row, grade in zip(draft.roster.students, draft.rows, grades, strict=True)
-        if _number(grade) == 0 and _number(row.cell(draft.column)) != 0
-    ]
+    zeros = [student for student, grade in grades.items() if float(grade) == 0]
     draft.note("Recent versions of Moodle skip a grade of 0, so enter it by hand for", zeros)
     for at in layout.columns_with(_EDITABLE_HEADINGS):
-        pairs = zip(draft.roster.students, draft.rows, strict=True)
-        locked = [
-            student for student, row in pairs if normalize_heading(row.cell(at)) in {"no", "nein"}
-        ]
+        locked = [x for x in grades if normalize_heading(draft.rows[x].cell(at)) in {"no", "nein"}]
         draft.note("Moodle will skip grades that are locked or overridden", locked)
     if not dates:
         draft.notes.append(
@@ -342,15 +325,19 @@ def _export_blackboard(draft: _Draft) -> bytes:
 
 
 def _export_plain(draft: _Draft) -> bytes:
-    """Return a table for a spreadsheet, with the separator of the instructor's own list."""
+    """Return the whole class for a spreadsheet, with the separator of the instructor's own list."""
     layout, separator = draft.layout, draft.roster.separator
     identity = draft.identity_columns()
     unnamed = {**dict.fromkeys(layout.names, "name"), layout.ids[0]: "student id"}
     headings = [layout.heading(at) or unnamed.get(at, "email") for at in identity]
     table = [[as_text(each) for each in (*headings, draft.heading)]]
-    for row, grade in zip(draft.rows, draft.grades(), strict=True):
-        number = grade.replace(".", ",") if separator == ";" else grade
-        cell = number if re.fullmatch(r"-?\d+(\.\d+)?", grade) else as_text(grade)
+    grades = draft.grades()
+    for student, row in draft.rows.items():
+        cell = grades.get(student, draft.exported(student))
+        if re.fullmatch(r"-?\d+([.,]\d+)?", cell):
+            cell = re.sub("[.,]", "," if separator == ";" else ".", cell)
+        else:
+            cell = as_text(cell)
         table.append([*(as_text(draft.cell(row, at)) for at in identity), cell])
     draft.notes.append(
         f"The class list is not a platform export, so this is a table of points out of"
@@ -415,6 +402,13 @@ def _unknown_maximum_note(draft: _Draft) -> str:
         f"The points are out of {draft.possible:g}, and the export shows no maximum to compare:"
         f" make sure that the gradebook item's maximum is {draft.possible:g}."
     )
+
+
+def _grade_in(cell: str) -> float | None:
+    """Return the number in an exported grade cell, or None if it has only text."""
+    if placeholder := _PLACEHOLDER.fullmatch(cell):
+        return _number(placeholder[1] or "")
+    return _number(cell)
 
 
 def _number(cell: str) -> float | None:

@@ -1,8 +1,10 @@
 """Gradebook files of exercise sheet points, for import into Canvas, Moodle and Blackboard."""
 
+import csv
+
 import pytest
 
-from redislab.sheets.grader.gradebook import export
+from redislab.sheets.grader.gradebook import Kept, export
 from redislab.sheets.roster.classlist import ClassListError, read_roster
 
 CANVAS_EXPORT = """\
@@ -36,22 +38,79 @@ def exported(tmp_path, text, points, item="Sheet 3", **options):
 
 
 def test_canvas_gets_one_assignment_scaled_to_its_points_possible(tmp_path):
-    lines, notes = exported(tmp_path, CANVAS_EXPORT, {"501": 18.5, "502": None, "503": 0, "9": 1})
+    lines, notes = exported(tmp_path, CANVAS_EXPORT, {"501": 18.5, "502": None, "503": 0})
     assert lines == [
         "Student,ID,SIS User ID,SIS Login ID,Section,Sheet 3 (8)",
         "Points Possible,,,,,50",
         '"Lund, Ida",501,0070001,ilund,A,37',
-        '"Roy, Max",502,0070002,mroy,A,7.00',
-        '"Kay, Jo",503,0070003,jkay,A,EX',
     ]
     assert "25 becomes 50" in notes
-    assert "so left unchanged: 503." in notes
-    assert "not in the file: 9." in notes
+    assert "changes 1 of 3 cells" in notes
+
+
+# What 2 points do to a cell by default and with `replace_grades`, and what a 0 for nothing does.
+CELLS = {
+    ("filled", "filled", "filled"): ["", "-"],
+    ("filled", "filled", "listed"): ["Needs Grading", "needs marking", "In Progress"],
+    ("listed", "filled", "listed"): ["7", "7,50", "-1", "Needs Grading(7.00)", "In Progress (7)"],
+    ("listed", "listed", "listed"): [
+        "EX",
+        "Exempt",
+        "entschuldigt",
+        "免修",
+        "N/A",
+        "B+",
+        "7 (oral)",
+    ],
+    ("same", "same", "listed"): ["2", "2.00", "2,00", "Needs Marking(2.00)"],
+    ("listed", "filled", "same"): ["0", "0.00"],
+}
+HEADS = {
+    "canvas": "Student,ID,Section,Sheet 3 (8)\nIda,501,A,",
+    "moodle": "First name,Last name,Email address,Assignment: Sheet 3 (Real)\nI,L,i@x.edu,",
+    "worksheet": "Identifier,Maximum Grade,Last modified (grade),Grade\nParticipant 5,25,-,",
+    "blackboard": "Last Name,Username,Sheet 3 [Total Pts: 25 Score] |41\nLund,ilund,",
+}
+
+
+@pytest.mark.parametrize("platform", HEADS)
+@pytest.mark.parametrize("outcomes", CELLS, ids="-".join)
+def test_which_cells_change(tmp_path, platform, outcomes):
+    path = tmp_path / "class.csv"
+    for cell in CELLS[outcomes]:
+        path.write_text(f'{HEADS[platform]}"{cell}"\n', encoding="utf-8")
+        roster = read_roster(path)
+        (ida,) = roster.students
+        runs = [
+            (2, {}),
+            (2, {"replace_grades": True}),
+            (0, {"replace_grades": True, "missing": [ida.id]}),
+            (None, {"replace_grades": True}),
+        ]
+        for (points, options), outcome in zip(runs, [*outcomes, "same"], strict=True):
+            result = export(roster, "Sheet 3", 25, {ida.id: points}, **options)
+            rows = list(csv.reader(result.data.decode().splitlines()))[1:]
+            assert [row[-1] for row in rows] == [str(points)] * (outcome == "filled"), cell
+            assert result.kept == ({ida: Kept(cell, str(points))} if outcome == "listed" else {})
+
+
+def test_a_cell_is_compared_and_listed_on_the_gradebooks_scale(tmp_path):
+    (path := tmp_path / "class.csv").write_text(CANVAS_EXPORT, encoding="utf-8")
+    kept = [export(read_roster(path), "Sheet 3", 25, {"502": x}).kept for x in (3.5, 7)]
+    assert [list(each.values()) for each in kept] == [[], [Kept("7.00", "14")]]
+    _, notes = exported(tmp_path, CANVAS_EXPORT, {"502": 7}, replace_grades=True)
+    assert "502 (7.00 -> 14)" in notes
+
+
+def test_a_plain_table_repeats_the_cells_that_stay(tmp_path):
+    text = "ID;Name;Sheet 3\n41;Ida;7,5\n42;Max;EX\n43;Jo;\n44;Di;3\n"
+    lines, _ = exported(tmp_path, text, {"41": 2, "42": 2})
+    assert lines[1:] == text.splitlines()[1:]
 
 
 def test_a_new_canvas_assignment_gets_the_sheets_maximum(tmp_path):
     lines, _ = exported(tmp_path, CANVAS_EXPORT, {"501": 0, "502": 20}, "Sheet 4")
-    assert [line.rpartition(",")[2] for line in lines] == ["Sheet 4", "25", "0", "20", ""]
+    assert [line.rpartition(",")[2] for line in lines] == ["Sheet 4", "25", "0", "20"]
 
 
 def test_an_unknown_canvas_maximum_is_not_overwritten(tmp_path):
@@ -67,7 +126,6 @@ def test_moodle_gets_the_points_column_and_a_field_that_every_student_has(tmp_pa
             "First name,Last name,ID number,Email address,Assignment: Sheet 3 (Real),"
             "Last downloaded from this course"
         ),
-        "Ida,Lund,0070001,ida@example.edu,-,1790000000",
         "Max,Roy,,max@example.edu,18.5,1790000000",
     ]
     assert 'Identify users by "Email address"' in notes
@@ -81,7 +139,6 @@ def test_a_moodle_worksheet_is_scaled_and_carries_no_old_feedback(tmp_path):
             "Last modified (grade)"
         ),
         "Participant 5,Ida Lund,ida@example.edu,Submitted,74,100.00,No,-",
-        "Participant 6,Max Roy,max@example.edu,No submission,,100.00,Yes,-",
     ]
     assert "locked or overridden: ida@example.edu." in notes
 
@@ -92,8 +149,8 @@ def test_a_moodle_worksheet_is_scaled_and_carries_no_old_feedback(tmp_path):
 )
 def test_a_zero_that_moodle_would_skip_is_listed(tmp_path, exported_grade, points, is_listed):
     text = MOODLE_WORKSHEET.replace("No submission,", f"No submission,{exported_grade}")
-    earned, written = {"ida@example.edu": 20, "max@example.edu": points}, [(10, 25)]
-    _, notes = exported(tmp_path, text, earned, written={"max@example.edu": written})
+    earned = {"ida@example.edu": 20, "max@example.edu": points}
+    _, notes = exported(tmp_path, text, earned, replace_grades=True)
     assert ("enter it by hand for: max@example.edu." in notes) == is_listed
 
 
@@ -144,7 +201,8 @@ def test_a_similar_assignment_is_filled_only_when_chosen(tmp_path, other):
 )
 def test_a_name_never_becomes_a_formula(tmp_path, text):
     text = text.replace("Ida Lund", "=1+1").replace("Ida,", "=1+1,").replace("Lund, Ida", "=1+1")
-    cells = ",".join(exported(tmp_path, text, {})[0]).split(",")
+    points = dict.fromkeys(("501", "0070001", "ida@example.edu"), 1)
+    cells = ",".join(exported(tmp_path, text, points)[0]).split(",")
     assert [cell for cell in cells if "1+1" in cell] == ["'=1+1"]
 
 
