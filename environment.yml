@@ -15,6 +15,7 @@ dependencies:
       # what the package needs
       - chardet==7.9.0
       - fakeredis==2.42.1
+      - filelock==4.7.0
       - markdown-it-py==3.0.0
       - mdit-py-plugins==0.8.0
       - redis==8.2.1

@@ -55,7 +55,7 @@ class CatalogEntry:
             "Shard": trc("sheet title", "Shard"),
             "Choose": trc("sheet title", "Choose"),
             "Cache": trc("sheet title", "Cache"),
-            "All chapters": trc("sheet title", "All chapters"),
+            "Chapters 1 to 4": trc("sheet title", "Chapters 1 to 4"),
         }.get(self.title, self.title)
 
     @property
@@ -148,7 +148,7 @@ SHEETS = {
         ),
         CatalogEntry(
             "final",
-            "All chapters",
+            "Chapters 1 to 4",
             "final",
             "final",
             (("symptom", "lag", "unreachable", "partition", "payments", "durable"),) * 2,

@@ -75,10 +75,11 @@ def match_submissions(source, key, students, *, sheet=None, edition=None, **opti
 
 
 def match_and_grade(source, students, **options):
-    """Return the batch and the grades by ID. A notebook with a cell `worth N` earns N points."""
+    """Return the batch and the grades by ID. `judge` gives the points, and nothing earns 0."""
     batch = match_submissions(source, COURSE_KEY, students, **options)
     graded = judge_all(batch.tasks)
-    grades = finalize_grades(batch, versions_of(batch, graded), students, options.get("overrides"))
+    versions = versions_of(batch, graded)
+    grades = finalize_grades(batch, versions, options.get("overrides"), missing_zero=True)
     return batch, {each.student.id: each for each in grades}
 
 

@@ -33,8 +33,13 @@ def frozen_sheet_path(name, edition):
 @pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_frozen_sheet_still_earns_full_points(name, edition, monkeypatch):
-    plans = []
-    monkeypatch.setattr(network, "current_plan", lambda: plans.append(current_plan()) or plans[-1])
+    plans, create = [], network.Network.__init__
+
+    def record_plan(self, *arguments, **keywords):
+        create(self, *arguments, **keywords)
+        plans.append(self.plan)
+
+    monkeypatch.setattr(network.Network, "__init__", record_plan)
     work = read(frozen_sheet_path(name, edition))
     assert (work.sheet, work.edition) == (name, edition)
     sheet = Sheet(work.sheet, student=work.student, seed=work.seed, edition=work.edition)

@@ -1,7 +1,6 @@
 """Hand-ins, grades and incidents that students and instructors stored with earlier releases."""
 
 import csv
-import hashlib
 import shutil
 import tarfile
 from pathlib import Path
@@ -49,16 +48,27 @@ def unpack(name):
             Path(each.name).write_bytes(archive.extractfile(each).read())
 
 
-def test_store_gives_its_grades_without_the_original_files(tmp_path, monkeypatch):
+def test_store_is_converted_once_and_stays_untouched(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     unpack("course-2.tar.xz")
-    options = "--sheet week-5.ipynb --students class.csv --gradebook import.csv"
-    assert main(["sheets", "grade", *options.split()]) == 0
-    lines = Path("import.csv").read_text(encoding="utf-8-sig").splitlines()
-    assert lines[1:] == ["4711,王芳,7.5", "4712,李明,0"]
+
+    def graded():
+        options = "--sheet week-5.ipynb --students class.csv --gradebook import.csv"
+        assert main(["sheets", "grade", *options.split()]) == 0
+        return Path("import.csv").read_text(encoding="utf-8-sig").splitlines()[1:]
+
+    def store():
+        return {x: x.read_bytes() for x in Path("course-store").rglob("*") if x.is_file()}
+
+    before = store()
+    assert graded() == ["4711,王芳,7.5", "4712,李明,"]
+    (notebook,) = Path("hand-ins/sheet-week-5/4711 王芳").glob("*.ipynb")
+    assert (notebook.read_bytes() in before.values(), store()) == (True, before)
+    shutil.rmtree("hand-ins/sheet-week-5/4711 王芳")
+    assert graded() == ["4711,王芳,", "4712,李明,"]
 
 
-def test_recorded_grade_lasts_until_its_own_notebook_is_seen(tmp_path, monkeypatch):
+def test_recorded_grade_is_a_version_until_it_is_deleted(tmp_path, monkeypatch):
     """Version 2.0 has graded `first`, and then a better notebook of 4711 in `second`.
 
     It held 4711 for that. A later notebook of 4712 has replaced the one that is in `old`.
@@ -72,15 +82,12 @@ def test_recorded_grade_lasts_until_its_own_notebook_is_seen(tmp_path, monkeypat
         lines = Path("import.csv").read_text(encoding="utf-8-sig").splitlines()
         return [row["Sheet 5"] for row in csv.DictReader(lines)]
 
-    assert graded() == graded("second") == ["", "2"]
-    assert graded("old") == graded("first") == ["", ""]
-    drafts = {
-        x: hashlib.sha256(Path(x).read_bytes()).hexdigest()[:6]
-        for x in ("first/4711.ipynb", "old/4712.ipynb")
-    }
-    rows = [f"nobody,5,{Path(path).name} #{version},Draft" for path, version in drafts.items()]
-    Path("overrides.csv").write_text("\n".join(["student,sheet,file,reason", *rows]), "utf-8")
-    assert graded() == ["2", "2"]
+    assert graded() == ["", "2"]
+    (recorded,) = Path("hand-ins/sheet-5").glob("4711*/*")
+    assert graded("second") == ["", "2"]
+    recorded.unlink()
+    assert graded() == graded("first/4712.ipynb") == ["2", "2"]
+    assert graded("old") == ["2", ""]
 
 
 @pytest.mark.parametrize("results", [".", "elsewhere"])
@@ -98,7 +105,7 @@ def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch,
 
     # The ledgers vouch for the files and the edition, and the record has the other grades.
     shutil.copy(FILES / "sheets" / "english.json", "sheet-5-4711.ipynb")
-    assert main(["sheets", "grade", "sheet-5-4711.ipynb", *options]) == 0
+    assert main(["sheets", "grade", "sheet-5-4711.ipynb", *options, "--replace-grades"]) == 0
     rows = list(csv.DictReader(table.read_text(encoding="utf-8-sig").splitlines()))
     assert [(row["name"], row["points"], row["question 1"]) for row in rows] == [
         ("Ada Lovelace", "15", "2"),
@@ -110,19 +117,14 @@ def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch,
     assert page.read_bytes() == feedback
     assert "4711,Ada Lovelace,15" in Path("import.csv").read_text(encoding="utf-8-sig")
 
-    # Today's overrides apply to a recorded grade, which lasts until its notebook is stored.
-    Path(".redislab-grades.json").unlink()
+    # Today's overrides apply to a recorded grade, and nothing reads the record again.
+    Path(".redislab-grades.json").write_text("damaged", encoding="utf-8")
     Path("overrides.csv").write_text("student,sheet,points,reason", encoding="utf-8")
-    for source, is_recorded in (("sheet-5-4711.ipynb", True), ("submitted", False)):
-        capsys.readouterr()
+    for source in ("sheet-5-4711.ipynb", "submitted"):
         assert main(["sheets", "grade", source, *options]) == 0
-        assert ("kept the points of version 2.0" in capsys.readouterr().out) == is_recorded
         rows = list(csv.DictReader(table.read_text(encoding="utf-8-sig").splitlines()))
-        assert [(x["points"], x["question 1"]) for x in rows] == [
-            ("15", "2"),
-            ("0", "0"),
-            ("0", ""),
-        ]
+        assert [(x["points"], x["question 1"]) for x in rows] == [("15", "2"), ("0", "0"), ("", "")]
+        assert not any("REVIEW" in row["notes"] for row in rows)
 
 
 @pytest.mark.parametrize(

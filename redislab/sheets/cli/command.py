@@ -3,19 +3,19 @@
 import argparse
 import os
 import sys
-from pathlib import Path
+from functools import partial
 
 from redislab import paths
 from redislab.i18n import ENGLISH, languages
-from redislab.sheets.cli.command_grade import grade_class
+from redislab.sheets.cli.command_grade import Grader, grade_class
 from redislab.sheets.cli.command_make import answers, list_sheets, make
-from redislab.sheets.grader.results import VERSION_RULE_NOTE
+from redislab.sheets.cli.options import Options
+from redislab.sheets.grader.grading import grade
 from redislab.sheets.handout.printing import PrintingError
-from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD_MAX
 from redislab.sheets.submissions.matching import VERSIONS_MAX
-from redislab.sheets.submissions.overrides import ADD_COLUMN, COLUMNS, DEFAULT_FILE, NO_STUDENT
-from redislab.sheets.submissions.store import STORE_FOLDER
+from redislab.sheets.submissions.override_file import ADD_COLUMN, COLUMNS, DEFAULT_FILE
+from redislab.sheets.submissions.overrides import NO_STUDENT
 from redislab.sheets.submissions.submission import BYTES_MAX
 from redislab.textfiles import encoding_name
 
@@ -42,23 +42,19 @@ folder or name it with --key.
 """
 
 _GRADING_HELP = f"""\
-late hand-ins and regrading:
-  The hand-ins are added to {STORE_FOLDER}, beside the course key. Each run grades all that it has
-  for the sheet, by today's class list, overrides and questions. Start a new term in a new folder.
-
-how files are matched to students:
+hand-ins:
+  The files are copied into hand-ins/, beside the course key, with a folder per sheet and student.
+  Each run grades what is there, so you can delete a file, or move it to another student.
   A file belongs to the uploader that Moodle, Canvas or Blackboard put in its name. Other files are
   matched by a student's ID or folder in the path, and then by the ID on the sheet.
-  {VERSION_RULE_NOTE}
-  A student who handed in nothing gets 0, unless a file is unassigned.
-  A student with only an unreadable file or someone else's sheet is marked NEEDS REVIEW, and gets no
-  grade in the gradebook until you decide.
+  The last version counts if the platform says which that is. Whatever the grader is unsure of is
+  marked NEEDS REVIEW, and stays out of the gradebook until you decide.
 
 overrides:
   Write your decisions in {DEFAULT_FILE}, which is read on every run. Students see the reasons.
     {",".join(COLUMNS)},{ADD_COLUMN}
     4711,3,,20,,Oral exam                     sets the total
-    4712,3,4,2.5,,Right idea                  sets question 4
+    4712,3,4,2.5,x.ipynb,Right idea           sets question 4, as long as that file counts
     4712,3,,,,Late,-2                         subtracts points, or adds them
     4713,3,,,late/x.ipynb,Sent by email       assigns a file or folder to a student
     {NO_STUDENT},3,,,demo.ipynb,My own test         leaves a file out
@@ -69,17 +65,22 @@ limits:
   the whole download: {DOWNLOAD_MAX.files:,} files and {DOWNLOAD_MAX.megabytes:,} MB unpacked
   nested zip files: {DEPTH_MAX} levels
 """
+_KEY_HELP = "the file with your course key, or the key itself (default: course.key)"
+_FORCE_HELP = "replace files even if they were edited, or made for another sheet, key or edition"
 
 
-def main(argv: list[str]) -> int:
+def main(argv: list[str], grader: Grader = grade) -> int:
     """Run the command. The exit code is 1 for a problem with files, and 2 for bad input."""
     parser = _parser()
-    options = parser.parse_args(argv)
-    if options.action is None:
+    arguments = vars(parser.parse_args(argv))
+    command = arguments.pop("command")
+    if command is None:
         parser.print_help()
         return 0
+    actions = {"list": list_sheets, "make": make, "answers": answers}
+    options = Options(**arguments)
     try:
-        code: int = options.action(options)
+        return grade_class(options, grader) if command == "grade" else actions[command](options)
     except (PrintingError, ValueError) as problem:
         sys.stderr.write(f"redislab sheets: {problem}\n")
         return 2
@@ -89,7 +90,6 @@ def main(argv: list[str]) -> int:
         return 1
     except KeyboardInterrupt:
         return 130
-    return code
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -99,9 +99,8 @@ def _parser() -> argparse.ArgumentParser:
         epilog=_EXAMPLES,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.set_defaults(action=None)
-    commands = parser.add_subparsers(title="commands", metavar="COMMAND")
-    commands.add_parser("list", help="list the sheets").set_defaults(action=list_sheets)
+    commands = parser.add_subparsers(title="commands", metavar="COMMAND", dest="command")
+    commands.add_parser("list", help="list the sheets")
     _add_make_arguments(commands.add_parser("make", help="make a notebook for each student"))
     _add_grade_arguments(
         commands.add_parser(
@@ -118,47 +117,34 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.set_defaults(action=make)
-    add = parser.add_argument
-    add("sheet", help="the sheet to make, such as 3, or a notebook with your own questions")
+    add, add_path = parser.add_argument, partial(_add_path, parser)
     recipients = parser.add_mutually_exclusive_group(required=True)
     recipients.add_argument("--students", type=paths.expand, metavar="FILE", help="the class list")
     recipients.add_argument("--student", metavar="ID", help="a single student")
-    _add_column_arguments(parser)
-    _add_encoding_argument(parser)
+    _add_sheet_arguments(parser)
+    _add_class_arguments(parser, "notebook and PDF")
     add("--key", metavar="FILE", help="the file with your course key (default: course.key)")
-    add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
-    _add_language_argument(parser)
-    add(
-        "--out",
-        type=paths.expand,
-        default=Path(),
-        metavar="DIR",
-        help="the output folder (default: .)",
-    )
+    add_path("--out", "the output folder (default: .)", "DIR")
     add("--print", action="store_true", help="also write HTML to print, and PDF with Chromium")
-    _add_moodle_argument(parser, "notebook and PDF")
-    _add_force_argument(parser)
+    add("--force", action="store_true", help=_FORCE_HELP)
 
 
 def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.set_defaults(action=grade_class)
-    add = parser.add_argument
+    add, add_path = parser.add_argument, partial(_add_path, parser)
     add(
         "folder",
         type=paths.expand,
         nargs="?",
         metavar="HAND-INS",
-        help="a folder, a zip file or a single notebook to add to the stored ones",
+        help="a folder, a zip file or a single notebook to copy into hand-ins/",
     )
-    add("--students", type=paths.expand, metavar="FILE", help="the class list")
-    _add_column_arguments(parser)
-    _add_encoding_argument(parser)
-    _add_key_argument(parser)
+    add_path("--students", "the class list")
+    _add_class_arguments(parser, "feedback page, unless it needs review,")
+    add("--key", help=_KEY_HELP)
     add(
         "--sheet",
         help="grade only this sheet, such as 3, or the notebook with your own questions (default:"
-        " all of our sheets that were handed in)",
+        " those of our sheets that are in HAND-INS)",
     )
     add(
         "--accept-changes",
@@ -172,32 +158,18 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         help="the edition that you handed out (default: the one that `make` recorded,"
         " or else that of most students)",
     )
-    add(
-        "--overrides",
-        type=paths.expand,
-        metavar="CSV",
-        help=f"manual overrides, see below (default: {DEFAULT_FILE}, if it exists)",
-    )
-    add("--out", type=paths.expand, metavar="CSV", help="write the table of grades to this file")
+    add_path("--overrides", f"manual overrides, see below (default: {DEFAULT_FILE} or .xlsx)")
+    add_path("--out", "write the table of grades to this file", "CSV")
     add("--plain", action="store_true", help="format that table for scripts, not spreadsheets")
-    add(
-        "--gradebook",
-        type=paths.expand,
-        metavar="FILE",
-        help="write a file to import into the platform that the class list came from",
-    )
+    add_path("--gradebook", "write a file to import into the class list's platform")
     add(
         "--gradebook-column",
         metavar="HEADING",
         help="the gradebook column to fill in (default: the one named after the sheet)",
     )
-    add(
-        "--feedback",
-        type=paths.expand,
-        metavar="DIR",
-        help="the folder for the students' feedback pages (default: 'feedback' beside the table)",
-    )
-    _add_moodle_argument(parser, "feedback page, unless it needs review,")
+    add("--missing-zero", action="store_true", help="give 0 to those who handed in nothing")
+    add("--replace-grades", action="store_true", help="also replace the gradebook's numbers")
+    add_path("--feedback", "the folder for feedback pages (default: beside the table)", "DIR")
     add(
         "--jobs",
         type=int,
@@ -208,39 +180,33 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "--seconds",
         type=float,
-        default=Limits.cpu_seconds,
+        default=Options.seconds,
         help="the CPU time that one notebook may use (default: %(default)g)",
     )
-    _add_force_argument(parser)
+    add("--force", action="store_true", help=_FORCE_HELP)
 
 
 def _add_answers_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.set_defaults(action=answers)
+    add = parser.add_argument
+    add("--student", metavar="ID", required=True, help="the student whose numbers to use")
+    _add_sheet_arguments(parser)
+    add("--key", help=_KEY_HELP)
+    _add_path(parser, "--out", "write the sheet with its solutions, as .ipynb, .html or .pdf")
+    add("--force", action="store_true", help=_FORCE_HELP)
+
+
+def _add_sheet_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("sheet", help="the sheet, such as 3, or a notebook with your own questions")
-    add("--student", metavar="ID", required=True, help="the student whose numbers to use")
-    _add_key_argument(parser)
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
-    _add_language_argument(parser)
-    add(
-        "--out",
-        type=paths.expand,
-        metavar="FILE",
-        help="write the sheet with its solutions, as .ipynb, .html or .pdf",
-    )
-    _add_force_argument(parser)
+    about = f"the sheet's language: {', '.join(languages())} (default: %(default)s)"
+    add("--language", default=ENGLISH, metavar="CODE", help=about)
 
 
-def _add_column_arguments(parser: argparse.ArgumentParser) -> None:
+def _add_class_arguments(parser: argparse.ArgumentParser, packed: str) -> None:
     for option, content in (("--id-column", "student IDs"), ("--name-column", "names")):
-        parser.add_argument(
-            option,
-            metavar="COLUMN",
-            help=f"the heading or number of the column with the {content} (default: detected)",
-        )
-
-
-def _add_encoding_argument(parser: argparse.ArgumentParser) -> None:
+        about = f"the heading or number of the column with the {content} (default: detected)"
+        parser.add_argument(option, metavar="COLUMN", help=about)
     parser.add_argument(
         "--encoding",
         type=encoding_name,
@@ -248,36 +214,13 @@ def _add_encoding_argument(parser: argparse.ArgumentParser) -> None:
         help="the encoding of the files that aren't UTF-8, such as gbk; the course remembers it"
         " for its tables",
     )
-
-
-def _add_moodle_argument(parser: argparse.ArgumentParser, content: str) -> None:
-    parser.add_argument(
+    _add_path(
+        parser,
         "--moodle-zip",
-        type=paths.expand,
-        metavar="FILE",
-        help=f"also pack each student's {content} into a zip of feedback files for Moodle"
+        f"also pack each student's {packed} into a zip of feedback files for Moodle"
         " (--students must be the assignment's grading worksheet)",
     )
 
 
-def _add_force_argument(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--force",
-        action="store_true",
-        help="replace files even if they were edited, or made for another sheet, key or edition",
-    )
-
-
-def _add_language_argument(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--language",
-        default=ENGLISH,
-        metavar="CODE",
-        help=f"the sheet's language: {', '.join(languages())} (default: %(default)s)",
-    )
-
-
-def _add_key_argument(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--key", help="the file with your course key, or the key itself (default: course.key)"
-    )
+def _add_path(parser: argparse.ArgumentParser, option: str, about: str, kind: str = "FILE") -> None:
+    parser.add_argument(option, type=paths.expand, metavar=kind, help=about)

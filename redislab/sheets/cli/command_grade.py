@@ -1,77 +1,74 @@
 """`redislab sheets grade`: grade submitted exercise sheets; write grades, feedback, a gradebook."""
 
-import argparse
 import tempfile
 from collections.abc import Callable, Iterable, Sequence
-from functools import cache
+from dataclasses import replace
+from functools import cache, partial
 from importlib.util import find_spec
 from pathlib import Path
 
 from redislab.i18n import join_list
 from redislab.sheets.catalog import SHEETS, find_sheet
 from redislab.sheets.cli import report
-from redislab.sheets.cli.command_make import roster_of
+from redislab.sheets.cli.command_make import remember_encoding, roster_of, table_encoding
 from redislab.sheets.cli.console import Progress, plural, print_line
-from redislab.sheets.cli.encodings import remember_encoding, table_encoding
 from redislab.sheets.cli.grade_files import GradeFiles
-from redislab.sheets.cli.sheet_run import SheetRun
+from redislab.sheets.cli.options import Options
 from redislab.sheets.cli.student_sheets import own_sheet_of
 from redislab.sheets.course import privacy
 from redislab.sheets.course.course_key import key_file, key_files, key_fingerprint, load_key
-from redislab.sheets.course.outputs import (
-    JOURNAL_FILE,
-    LEDGER_FILE,
-    blank_handouts,
-    handed_out_edition,
-)
-from redislab.sheets.grader import old_records
-from redislab.sheets.grader.cache import MarksCache
-from redislab.sheets.grader.grading import grade
+from redislab.sheets.course.outputs import blank_handouts, handed_out_edition
+from redislab.sheets.grader import gradebook, upgrade
+from redislab.sheets.grader.cache import MarksCache, from_json
 from redislab.sheets.grader.marks import Grade
-from redislab.sheets.grader.words import WordsTable
+from redislab.sheets.grader.outcome import Outcome
+from redislab.sheets.grader.results import Version, finalize_grades, versions_of
+from redislab.sheets.grader.words import WordsTable, rewritten_answers
 from redislab.sheets.handout import notebooks, stamps
 from redislab.sheets.handout.moodle_zip import MoodleZip, find_moodle_zips
 from redislab.sheets.own.proof import prove
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.parsing.forms import Program
-from redislab.sheets.roster.classlist import Roster
+from redislab.sheets.roster.classlist import ClassListError
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.archives import File, collect
-from redislab.sheets.submissions.matching import with_known_sheet
-from redislab.sheets.submissions.overrides import DEFAULT_FILE, Overrides
-from redislab.sheets.submissions.records import Task
-from redislab.sheets.submissions.store import Store
-from redislab.sheets.submissions.uploaders import Directory
+from redislab.sheets.submissions.hand_ins import HandIns, without_known
+from redislab.sheets.submissions.matching import match_files, with_known_sheet
+from redislab.sheets.submissions.override_file import DEFAULT_FILE, find_overrides
+from redislab.sheets.submissions.overrides import Overrides
+from redislab.sheets.submissions.records import SubmissionBatch, Task
+from redislab.sheets.submissions.upload_times import upload_times
+from redislab.sheets.submissions.uploaders import Directory, uploader_in
+
+type Grader = Callable[..., Iterable[Grade]]
+"""A function like `grading.grade`."""
 
 # The extra `scripts`, which every sheet tells its student to install.
 _STUDENTS_PACKAGES = ("lupa", "greenlet")
 
 
-def grade_class(options: argparse.Namespace) -> int:
-    """Add the hand-ins to the store, and grade all that it has for their sheets.
-
-    All possible validation happens before a file is stored or a notebook runs.
-    """
+def grade_class(options: Options, grader: Grader) -> int:
+    """Copy the given files into `hand-ins`, and grade all that it has for their sheets."""
     _check_options(options)
     course = _Course(options)
-    with tempfile.TemporaryDirectory(prefix="redislab-copies-") as copies:
-        given = course.collect(Path(copies))
-        runs = course.start(given)
-        if not runs:
+    with course.hand_ins.locked(partial(print_line, "Waiting for another run to finish")):
+        for path in upgrade.convert(course.hand_ins, course.key_id, course.files.folder):
+            print_line(f"Converted {path} into {course.hand_ins.root}. It isn't read again.")
+        course.read_tables()
+        with tempfile.TemporaryDirectory(prefix="redislab-copies-") as copies:
+            given = course.collect(Path(copies))
+            batches = course.store(given, Path(copies))
+        if not batches:
             for file in given:
-                reason = with_known_sheet(file, options.edition, course.own).reason
-                print_line(f"not graded: {file.name}: {reason}")
-            print_line("No sheet could be graded. To store such files, name theirs with --sheet.")
+                print_line(f"not graded: {file.name}: {course.known(file).reason}")
+            print_line("No sheet could be graded. To keep such files, name theirs with --sheet.")
             return 1
-        course.store.add_notebooks(given, Path(copies))
-    for run in runs:
-        course.store.write(run.shelf)
-    remember_encoding(options, *filter(None, [course.words]))
-    course.finish(runs, [course.graded(run) for run in runs])
-    return 0 if any(run.outcome.grades for run in runs) else 1
+        remember_encoding(options)
+        course.finish(batches, [course.graded(batch, grader) for batch in batches])
+    return 0 if any(batch.students for batch in batches) else 1
 
 
-def _check_options(options: argparse.Namespace) -> None:
+def _check_options(options: Options) -> None:
     if options.folder is None and options.sheet is None:
         raise ValueError("name the hand-ins, or add --sheet to grade the stored ones again")
     if options.folder and not options.folder.exists():
@@ -80,175 +77,241 @@ def _check_options(options: argparse.Namespace) -> None:
         raise ValueError("--jobs and --seconds must be greater than zero")
     if options.gradebook and options.students is None:
         raise ValueError("--gradebook needs --students with the class list from your platform")
-    if options.gradebook_column and options.gradebook is None:
-        raise ValueError("--gradebook-column needs --gradebook")
+    if (options.gradebook_column or options.replace_grades) and options.gradebook is None:
+        raise ValueError("--gradebook-column and --replace-grades need --gradebook")
+    if options.accept_changes and not (options.sheet or "").lower().endswith(".ipynb"):
+        raise ValueError("--accept-changes needs --sheet with the notebook of your own questions")
 
 
 class _Course:
     """The inputs and outputs that the options name, and the steps of a run."""
 
-    def __init__(self, options: argparse.Namespace) -> None:
-        self.options, self.own = options, own_sheet_of(options)
-        if options.accept_changes and self.own is None:
-            raise ValueError(
-                "--accept-changes needs --sheet with the notebook of your own questions"
-            )
-        self.roster = roster_of(options)
+    def __init__(self, options: Options) -> None:
+        self.options, self.own, self.roster = options, own_sheet_of(options), roster_of(options)
+        self.students = self.roster.students if self.roster else []
+        self.platform = self.roster.platform if self.roster else ""
         self.key, _ = load_key(options.key, may_create=False)
-        key_id, home = key_fingerprint(self.key), (key_file(options.key) or Path()).parent
-        self.store, self.files = (
-            Store(home, key_id),
-            GradeFiles(options, self.roster, key_id, self.own),
-        )
-        folders = [home, *filter(None, [self.files.folder])]
-        # Version 2.0 left its record beside the table, which this run may write elsewhere.
-        nearby = (each.parent for each in home.glob(f"*/{old_records.RECORD_FILE}"))
-        self.old_records = old_records.find_records([*folders, *nearby], key_id)
-        self.overrides_file: Path = options.overrides or Path(DEFAULT_FILE)
-        self.overrides = None
-        if options.overrides or self.overrides_file.exists():
-            self.overrides = _read_overrides(
-                self.overrides_file, self.roster, options, self._is_own
-            )
-        has_words = self.own and any(each.is_in_words for each in self.own.own)
-        self.words = home / f"{self.own.name}-words.csv" if self.own and has_words else None
-        self._read_words()
-        self.limits = Limits(seconds=4 * options.seconds, cpu_seconds=options.seconds)
+        self.key_id, self.home = key_fingerprint(self.key), (key_file(options.key) or Path()).parent
+        self.hand_ins = HandIns(self.home)
+        self.files = GradeFiles(options, self.roster, self.key_id, self.own)
+        self.inputs = [*key_files(options.key), self.home / upgrade.OLD_STORE]
+        self.inputs += filter(None, [options.students, self.own and self.own.path])
+        self.overrides: Overrides | None = None
+
+    def read_tables(self) -> None:
+        """Read the overrides, and check the table of words."""
+        if path := find_overrides(self.options.overrides, self.home):
+            privacy.keep_private([path])
+            encoding = table_encoding(self.options)
+            self.overrides = Overrides(path, self.students, encoding, cache(self._is_own))
+            print_line(f"Overrides: {plural(len(self.overrides.rows), 'row')} in {path}")
+            if self.overrides.note:
+                print_line(f"  {self.overrides.note}")
+        self.inputs.append(path or Path(DEFAULT_FILE))
+        if words := self._read_words():
+            privacy.require_ignored([words.path])
+            privacy.keep_private(words.paths)
+            self.inputs += [words.path, *words.paths]
 
     def _is_own(self, name: str) -> bool:
-        is_known = name in self.old_records or (self.own and name == self.own.name)
-        return name not in SHEETS and bool(
-            is_known or self.store.has(name) or handed_out_edition(self.options.key, name)
-        )
+        is_known = name in self.hand_ins.folders() or (self.own and name == self.own.name)
+        return name not in SHEETS and bool(is_known or handed_out_edition(self.options.key, name))
 
     def _read_words(self) -> WordsTable | None:
-        return WordsTable(self.words, table_encoding(self.options)) if self.words else None
+        if self.own is None or not any(each.is_in_words for each in self.own.own):
+            return None
+        return WordsTable(self.home / f"{self.own.name}-words.csv", table_encoding(self.options))
 
     def collect(self, copies: Path) -> list[File]:
         """Return the files that the command was given, without the instructor's own."""
         options, files, source = self.options, self.files, self.options.folder
-        inputs = [*key_files(options.key), self.overrides_file, self.store.root]
-        inputs += filter(None, [options.students, self.own.path if self.own else None, self.words])
-        taken = [*filter(None, [source]), *inputs]
+        taken = [*filter(None, [source]), *self.inputs]
         _check_outputs(files.tables, taken)
         if options.moodle_zip:
             files.moodle = MoodleZip(options.moodle_zip, self.roster, [*taken, *files.paths])
-        if source is None:
+        folders = self.hand_ins.folders().values()
+        if source is None or any(source.resolve().is_relative_to(x.resolve()) for x in folders):
             return []
         moodle_zips = find_moodle_zips(source)
         if not source.is_dir() and moodle_zips:
             raise ValueError(f"{source} has the files for the students: name the hand-ins")
-        ours = [*inputs, *files.paths, *moodle_zips, *filter(None, [options.moodle_zip])]
-        hidden = (LEDGER_FILE, JOURNAL_FILE, privacy.IGNORE_FILE, old_records.RECORD_FILE)
-        ours += [x / name for x in {source, *(path.parent for path in ours)} for name in hidden]
-        students, platform = (
-            (self.roster.students, self.roster.platform) if self.roster else ([], "")
-        )
-        directory = Directory(students, platform, self.own.name if self.own else "")
-        given = collect(source, directory.names_student, ours, options.encoding, copies)
-        sheets = {file.name: file.work for file in given if file.work}
-        for name, work in sheets.items():
-            if work.encoding_note:
-                print_line(f"{name}: {work.encoding_note}")
+        ours = [*self.inputs, *files.paths, *moodle_zips, *filter(None, [options.moodle_zip])]
+        ours += [*self.hand_ins.root.glob(".*"), self.hand_ins.root / upgrade.LIST_FILE, *folders]
+        names_student = Directory(self.students, self.platform).names_student
+        found = collect(source, names_student, ours, options.encoding, copies, self.hand_ins.parsed)
+        sheets = [file.name for file in found if file.work]
         privacy.keep_submissions_private(source, sheets)
-        if not given:
-            raise ValueError(f"no notebooks found in {source}")
         blank = blank_handouts({name: source / name for name in sheets})
-        if sheets and blank == sheets.keys():
+        if sheets and blank == set(sheets):
             raise ValueError(
                 f"{source} has only the blank sheets that `make` wrote: name the hand-ins"
             )
-        return [file for file in given if file.name not in blank]
+        times, given = upload_times(self.roster), []
+        for file in found:
+            if file.work and file.work.encoding_note:
+                print_line(f"{file.name}: {file.work.encoding_note}")
+            uploader = uploader_in((*file.parts, file.source))
+            is_moodle = uploader and uploader.platform == "Moodle"
+            uploaded = times.get(uploader.account, "") if uploader and is_moodle else ""
+            if file.name not in blank:
+                given.append(replace(file, uploaded=uploaded))
+        return given
 
-    def start(self, given: Sequence[File]) -> list[SheetRun]:
-        """Return a checked run for each sheet that was given, and for the table's other sheets."""
-        options, own = self.options, self.own
-        known = [with_known_sheet(file, options.edition, own).work for file in given]
-        only = own.name if own else options.sheet and find_sheet(options.sheet).name
-        sheets = [only] if only else sorted({work.sheet for work in known if work})
+    def known(self, file: File) -> File:
+        """Return a file with the canonical name of its sheet."""
+        return with_known_sheet(file, self.options.edition, self.own)
+
+    def _sheets(self, given: Sequence[File]) -> list[str]:
+        """Return the sheets to grade: the named one, the given ones, or the folders named."""
+        options, source = self.options, (self.options.folder or Path()).resolve()
+        named = []
+        for sheet, folder in self.hand_ins.folders().items():
+            path = folder.resolve()
+            if path.is_relative_to(source) or source.is_relative_to(path):
+                named.append(sheet)
+        if options.folder and not given and not named:
+            raise ValueError(f"no notebooks found in {options.folder}")
+        if options.sheet:
+            return [self.own.name if self.own else find_sheet(options.sheet).name]
+        sheets = sorted({file.work.sheet for file in map(self.known, given) if file.work})
+        if not given:
+            sheets = [each for each in named if each in SHEETS]
         if len(sheets) > 1 and (options.gradebook or options.moodle_zip):
             option = "--gradebook" if options.gradebook else "--moodle-zip"
             raise ValueError(
                 f"the hand-ins have sheets {', '.join(sheets)}, but {option} takes one: choose it"
                 " with --sheet"
             )
-        runs = []
-        for sheet in dict.fromkeys([*sheets, *self.files.table_sheets(sheets)]):
-            shelf = self.store.read(sheet)
-            old_records.adopt(shelf, self.old_records.get(sheet, ()))
-            if sheet in sheets:
-                pairs = zip(given, known, strict=True)
-                shelf.add(x for x, work in pairs if only or not work or work.sheet == sheet)
-            if not (shelf.files or shelf.old_records):
-                raise ValueError(f"{self.store.root} has no hand-ins of sheet {sheet}: name them")
-            run = SheetRun(
-                shelf, options, key=self.key, roster=self.roster, overrides=self.overrides, own=own
-            )
-            notebooks.source(run.batch.entry, run.batch.edition)  # refuses ungradable questions
-            if own is not None:
-                _check_own_sheet(own, self.key, run.batch.tasks, accept=options.accept_changes)
-            _require_packages(run.batch.tasks)
-            runs.append(run)
-        if runs:
-            self.files.check(runs)
-            privacy.require_ignored(filter(None, [self.words]))
-        return runs
+        return sheets
 
-    def graded(self, run: SheetRun) -> list[Grade]:
-        """Return a grade for each of a run's notebooks, and run those that the cache lacks."""
-        marks, tasks = (
-            MarksCache(self.store.marks, self.limits),
-            {x.name: x for x in run.batch.tasks},
+    def store(self, given: Sequence[File], copies: Path) -> list[SubmissionBatch]:
+        """Store the given files once every check has passed, and return each sheet's batch."""
+        plans = []
+        for sheet in self._sheets(given):
+            own = []
+            for file in given:
+                work = self.known(file).work
+                if self.options.sheet or work is None or work.sheet == sheet:
+                    own.append(file)
+            stored = self.hand_ins.read(sheet)
+            new = without_known(own, stored)
+            if not stored and not new and sheet not in self.hand_ins.folders():
+                raise ValueError(
+                    f"{self.hand_ins.root} has nothing of sheet {sheet}: name the files"
+                )
+            plans.append((self._checked(self._match(sheet, [*stored, *new])), stored, new))
+        batches = [batch for batch, _, _ in plans]
+        if batches:
+            self.files.check(batches)
+        for at, (batch, stored, new) in enumerate(plans):
+            if new:
+                filed = [(file, batch.filing.get(file.key)) for file in new]
+                self.hand_ins.add(batch.sheet, stored, filed, copies)
+                batches[at] = self._match(batch.sheet, self.hand_ins.read(batch.sheet))
+        return batches
+
+    def _match(self, sheet: str, files: Sequence[File]) -> SubmissionBatch:
+        return match_files(
+            [self.known(file) for file in files],
+            self.key,
+            self.students,
+            sheet=sheet,
+            platform=self.platform,
+            edition=self.options.edition,
+            class_edition=handed_out_edition(self.options.key, sheet),
+            overrides=self.overrides,
+            own=self.own,
         )
-        given = {file.digest for file in run.shelf.files if file.is_given}
-        done = {
-            name: cached
-            for name, task in tasks.items()
-            if (cached := marks.get(task)) and (cached.is_repeatable or task.digest not in given)
-        }
-        if left := [task for name, task in tasks.items() if name not in done]:
+
+    def _checked(self, batch: SubmissionBatch) -> SubmissionBatch:
+        """Return a batch, or raise ValueError if anything is wrong that needs no notebook run."""
+        if batch.error:
+            raise ValueError(batch.error)
+        notebooks.source(batch.entry, batch.edition)  # refuses ungradable questions
+        moved = []
+        if self.own is not None:
+            _check_own_sheet(self.own, self.key, batch.tasks, accept=self.options.accept_changes)
+            stamped = {task.work.stamp for task in batch.tasks}
+            moved = [stamps.first_moved(each, self.own, self.key) for each in stamped]
+        if self.overrides is not None:
+            self.overrides.check(batch, min(filter(None, moved), default=None))
+        self._export(batch, [])
+        _require_packages(batch.tasks)
+        return batch
+
+    def graded(self, batch: SubmissionBatch, grader: Grader) -> list[Version]:
+        """Return a batch's graded notebooks, and run those that the cache lacks."""
+        limits = Limits(seconds=4 * self.options.seconds, cpu_seconds=self.options.seconds)
+        marks = MarksCache(self.hand_ins.cache, limits)
+        done, left = [], {}
+        for task in batch.tasks:
+            if old_grade := batch.files[task.name].old_grade:
+                done.append(from_json(old_grade, task))
+            elif cached := marks.get(task):
+                done.append(cached)
+            else:
+                left[task.student, task.name] = task
+        if left:
+            if self.own is not None:
+                prove(self.own)  # or a package that is missing here would cost everyone the points
             more = f" ({len(done)} more have their points already)" if done else ""
             print_line(f"Grading {plural(len(left), 'notebook')}{more}")
             progress = Progress("graded", len(left))
-            for each in grade(left, jobs=self.options.jobs, limits=self.limits):
-                marks.put(tasks[each.file], each)
-                done[each.file] = each
+            for each in grader(list(left.values()), jobs=self.options.jobs, limits=limits):
+                marks.put(left[each.student, each.file], each)
+                done.append(each)
                 progress.step()
-        return list(done.values())
+        return versions_of(batch, done)
 
-    def finish(self, runs: Sequence[SheetRun], graded: Sequence[Sequence[Grade]]) -> None:
+    def finish(self, batches: Sequence[SubmissionBatch], graded: Sequence[list[Version]]) -> None:
         """Settle the grades, write them, and report."""
         words = self._read_words()  # again, since the instructor may have saved it meanwhile
-        for run, grades in zip(runs, graded, strict=True):
-            run.settle(grades, words)
-        pages = self.files.pages(runs)
-        for run in runs:
-            for line in (*report.details(run.outcome), ""):
+        if words is not None:
+            graded = [[words.apply(each) for each in graded[0]]]
+        outcomes = []
+        for batch, versions in zip(batches, graded, strict=True):
+            outcomes.append(replace(self._settle(batch, versions), words=words and words.path))
+            for line in (*report.details(outcomes[-1]), ""):
                 print_line(line)
-            if self.files.tables:  # before the gradebook, or its values could pass for manual edits
-                run.shelf.note_written(run.final_grades())
-            self.store.write(run.shelf)
-        if any(run.outcome.grades for run in runs):
-            self.files.write(runs, pages)
-        if words and (data := words.updated(runs[0].versions, self.files.separator)):
-            privacy.write_private(words.path, data)
-        if words and words.path.exists():
-            print_line(f"Answers in words: {words.path}")
-        print_line(f"The hand-ins are stored in {self.store.root}\n")
-        for line in report.summary([run.outcome for run in runs], str(self.overrides_file)):
+        self.files.write(outcomes)
+        if words is not None:
+            if data := words.updated(graded[0], self.files.separator):
+                privacy.write_private(words.path, data)
+            for line in words.describe():
+                print_line(line)
+        print_line(f"The hand-ins are in {self.hand_ins.root}\n")
+        table = self.overrides.path if self.overrides else DEFAULT_FILE
+        for line in report.summary(outcomes, str(table)):
             print_line(line)
 
+    def _settle(self, batch: SubmissionBatch, versions: list[Version]) -> Outcome:
+        rewritten = self.own and rewritten_answers(self.own, batch.files.values(), versions)
+        grades = finalize_grades(
+            batch, versions, self.overrides, rewritten, missing_zero=self.options.missing_zero
+        )
+        export = self._export(batch, grades)
+        for at, grade in enumerate(grades):
+            if export and grade.is_missing and grade.student in export.kept:
+                grades[at] = replace(grade, has_points=False)  # they were graded elsewhere
+        return Outcome(batch, grades, export if self.options.gradebook else None)
 
-def _read_overrides(
-    path: Path, roster: Roster | None, options: argparse.Namespace, is_own: Callable[[str], bool]
-) -> Overrides:
-    privacy.keep_private([path])
-    students = roster.students if roster else []
-    overrides = Overrides(path, students, table_encoding(options), cache(is_own))
-    print_line(f"Overrides: {plural(len(overrides.rows), 'row')} in {path}")
-    if overrides.note:
-        print_line(f"  {overrides.note}")
-    return overrides
+    def _export(self, batch: SubmissionBatch, grades: Sequence[Grade]) -> gradebook.Export | None:
+        if self.roster is None:
+            return None
+        try:
+            return gradebook.export(
+                self.roster,
+                batch.entry.label,
+                sum(batch.questions.values()),
+                {each.student.id: each.points for each in grades if each.is_final},
+                column=self.options.gradebook_column,
+                replace_grades=self.options.replace_grades,
+                missing={each.student.id for each in grades if each.is_missing},
+            )
+        except ClassListError:
+            if self.options.gradebook:
+                raise
+            return None  # no column is known to be this sheet's, and none is written
 
 
 def _check_own_sheet(own: OwnSheet, key: str, tasks: Sequence[Task], *, accept: bool) -> None:
@@ -265,7 +328,6 @@ def _check_own_sheet(own: OwnSheet, key: str, tasks: Sequence[Task], *, accept: 
             )
         if changes:
             print_line(f"Accepted: {change}")
-    prove(own)  # or a package that is missing here would cost everyone the points
 
 
 def _require_packages(tasks: Iterable[Task]) -> None:

@@ -1,6 +1,5 @@
 """`redislab sheets list`, `make` and `answers`: the commands for handing out exercise sheets."""
 
-import argparse
 import textwrap
 from pathlib import Path
 
@@ -8,17 +7,22 @@ from redislab.i18n import ENGLISH, tr, use_language
 from redislab.i18n.messages import language_code
 from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
-from redislab.sheets.cli.encodings import remember_encoding, table_encoding
+from redislab.sheets.cli.options import Options
 from redislab.sheets.cli.student_sheets import StudentSheets, own_sheet_of
 from redislab.sheets.course.course_key import KEY_FILE, key_file, load_key
-from redislab.sheets.course.outputs import LEDGER_FILE, Outputs, record_edition
+from redislab.sheets.course.outputs import (
+    LEDGER_FILE,
+    Outputs,
+    record_edition,
+    record_encoding,
+    recorded_encoding,
+)
 from redislab.sheets.course.privacy import (
     keep_private,
     list_paths,
     make_private_folder,
     require_ignored,
 )
-from redislab.sheets.grader.grades import safe_filename
 from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.handout.moodle_zip import MoodleZip
 from redislab.sheets.handout.unedited import is_unedited
@@ -27,11 +31,12 @@ from redislab.sheets.own_sheet import POINTS, OwnSheet
 from redislab.sheets.roster.classlist import Roster, Student, read_roster
 from redislab.sheets.seeds import SAMPLE, normalize_id
 from redislab.sheets.sheet import Sheet
+from redislab.sheets.submissions.file_names import safe_filename
 
 _PAGE_SUFFIXES = (".html", ".pdf")
 
 
-def list_sheets(_: argparse.Namespace) -> int:
+def list_sheets(_: Options) -> int:
     """Print a line for each sheet."""
     for each in SHEETS.values():
         questions = each.questions()
@@ -41,7 +46,7 @@ def list_sheets(_: argparse.Namespace) -> int:
     return 0
 
 
-def roster_of(options: argparse.Namespace) -> Roster | None:
+def roster_of(options: Options) -> Roster | None:
     """Read the class list, if one is given, and print how it was read."""
     if options.students is None:
         if options.id_column or options.name_column:
@@ -58,22 +63,39 @@ def roster_of(options: argparse.Namespace) -> Roster | None:
     return roster
 
 
-def make(options: argparse.Namespace) -> int:
+def table_encoding(options: Options) -> str | None:
+    """Return the encoding of the tables that aren't Unicode, which the course may remember."""
+    return options.encoding or recorded_encoding(options.key)
+
+
+def remember_encoding(options: Options) -> None:
+    """Note `--encoding` beside the course key. Call it once the tables have been accepted."""
+    try:
+        if options.encoding:
+            record_encoding(options.key, options.encoding)
+    except OSError as problem:  # the key may be in a read-only folder
+        print_line(
+            f"Could not note the encoding beside the key ({problem.strerror}), so add --encoding"
+            f" {options.encoding} next time too."
+        )
+
+
+def make(options: Options) -> int:
     """Write a notebook for each student. All checks come before the first file, even the key."""
-    chosen = _chosen_sheet(options)
+    chosen, out = _chosen_sheet(options), options.out or Path()
     roster = roster_of(options)
     students = [Student(_student_id(options))] if roster is None else roster.students
     stems = {f"sheet-{chosen.name}-{safe_filename(each.id)}": each for each in students}
     suffixes = [".ipynb"]
     if options.print:
         suffixes += _PAGE_SUFFIXES if printing.find_browser() else [".html"]
-    paths = [options.out / f"{stem}{suffix}" for stem in stems for suffix in suffixes]
+    paths = [out / f"{stem}{suffix}" for stem in stems for suffix in suffixes]
     moodle = None
     if options.moodle_zip:
-        taken = filter(None, [options.students, key_file(options.key), options.out])
+        taken = filter(None, [options.students, key_file(options.key), out])
         moodle = MoodleZip(options.moodle_zip, roster, taken)
         paths.append(moodle.path)
-    key = _key_for_make(options, paths)
+    key = _key_for_make(options, out, paths)
     edition = options.edition or chosen.edition
     sheets = StudentSheets(chosen, key, options)
 
@@ -82,27 +104,27 @@ def make(options: argparse.Namespace) -> int:
         return student is not None and is_unedited(path, sheets.of(student.id), name=student.name)
 
     outputs = Outputs("make", sheets.about, force=options.force, recognize=is_blank)
-    pages = [options.out / f"{stem}{x}" for stem in stems for x in _PAGE_SUFFIXES]
+    pages = [out / f"{stem}{x}" for stem in stems for x in _PAGE_SUFFIXES]
     unwritten = [path for path in pages if path.suffix not in suffixes and path.is_file()]
     outputs.check([*paths, *filter(outputs.is_outdated, unwritten)])
     sheets.prepare([each.id for each in students])
-    make_private_folder(options.out)
+    make_private_folder(out)
     if options.force:
         _remove_outdated_pages(outputs, unwritten)
     progress = Progress("made", len(students))
     for stem, student in stems.items():
         sheet = sheets.of(student.id)
         notebook = notebooks.with_owner(notebooks.for_student(sheet.entry, sheet), student.name)
-        _write(outputs, [options.out / f"{stem}{each}" for each in suffixes], sheet, notebook)
+        _write(outputs, [out / f"{stem}{each}" for each in suffixes], sheet, notebook)
         progress.step()
     if moodle:
         sent = [
             (x, f"{stem}{end}") for stem, x in stems.items() for end in suffixes if end != ".html"
         ]
-        files = ((student, name, (options.out / name).read_bytes()) for student, name in sent)
+        files = ((student, name, (out / name).read_bytes()) for student, name in sent)
         outputs.write(moodle.path, moodle.pack(files))
     outputs.close()
-    where = paths[0] if len(students) == 1 else options.out
+    where = paths[0] if len(students) == 1 else out
     size = f"edition {edition}"
     if isinstance(chosen, OwnSheet):
         points = chosen.points()
@@ -127,7 +149,7 @@ def make(options: argparse.Namespace) -> int:
     return 0
 
 
-def answers(options: argparse.Namespace) -> int:
+def answers(options: Options) -> int:
     """Print a student's answers, or write the instructor's edition of their sheet."""
     chosen = _chosen_sheet(options)
     student = _student_id(options)
@@ -159,7 +181,7 @@ def answers(options: argparse.Namespace) -> int:
     return 0
 
 
-def _key_for_make(options: argparse.Namespace, paths: list[Path]) -> str:
+def _key_for_make(options: Options, out: Path, paths: list[Path]) -> str:
     """Return the key from its file, or create one if this is a new course that `make` can write."""
     if file := key_file(options.key):
         require_ignored([file, file.resolve().with_name(LEDGER_FILE)])
@@ -169,9 +191,9 @@ def _key_for_make(options: argparse.Namespace, paths: list[Path]) -> str:
             f" {KEY_FILE}. If you made earlier sheets with this text as the key, save it in a file,"
             " and name that file."
         )
-    elif not options.force and any(options.out.glob("sheet-*-*.ipynb")):
+    elif not options.force and any(out.glob("sheet-*-*.ipynb")):
         raise ValueError(
-            f"there is no {KEY_FILE} here, but the folder {options.out.resolve()} has sheets"
+            f"there is no {KEY_FILE} here, but the folder {out.resolve()} has sheets"
             " already. Name their key's file with --key. To start over with a new key and other"
             " numbers, choose another --out, or add --force."
         )
@@ -207,9 +229,9 @@ def _write(outputs: Outputs, paths: list[Path], sheet: Sheet, notebook: notebook
         outputs.write(path, data)
 
 
-def _chosen_sheet(options: argparse.Namespace) -> CatalogEntry:
+def _chosen_sheet(options: Options) -> CatalogEntry:
     """Return the sheet, or raise ValueError if it can't be handed out as the options say."""
-    chosen = own_sheet_of(options) or find_sheet(options.sheet)
+    chosen = own_sheet_of(options) or find_sheet(options.sheet or "")
     chosen.questions(options.edition)
     notebooks.source(chosen, options.edition)
     if language_code(options.language) != ENGLISH and options.edition not in {None, chosen.edition}:
@@ -222,14 +244,14 @@ def _chosen_sheet(options: argparse.Namespace) -> CatalogEntry:
     return chosen
 
 
-def _student_id(options: argparse.Namespace) -> str:
-    student: str = options.student.strip()
+def _student_id(options: Options) -> str:
+    student = options.student.strip()
     if not student:
         raise ValueError("--student is empty")
     return student
 
 
-def _load_course_key(options: argparse.Namespace, *, may_create: bool) -> str:
+def _load_course_key(options: Options, *, may_create: bool) -> str:
     key, message = load_key(options.key, may_create=may_create)
     if message:
         print_line(message)

@@ -1,6 +1,5 @@
 """The sheet that a command's argument names, and each student's version of it."""
 
-import argparse
 import os
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -8,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from redislab import paths
 from redislab.sheets.catalog import CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
+from redislab.sheets.cli.options import Options
 from redislab.sheets.course.course_key import key_fingerprint
 from redislab.sheets.course.privacy import keep_private
 from redislab.sheets.handout.stamps import stamped
@@ -18,7 +18,7 @@ from redislab.sheets.seeds import seed_of
 from redislab.sheets.sheet import Sheet, sheet_for
 
 
-def own_sheet_of(options: argparse.Namespace) -> OwnSheet | None:
+def own_sheet_of(options: Options) -> OwnSheet | None:
     """Read the instructor's notebook, if the options name one in place of one of our sheets."""
     if options.sheet is None:
         return None
@@ -30,7 +30,7 @@ def own_sheet_of(options: argparse.Namespace) -> OwnSheet | None:
         return None
     path = paths.expand(options.sheet)
     keep_private([path])
-    return read_own_sheet(path, getattr(options, "encoding", None))
+    return read_own_sheet(path, options.encoding)
 
 
 class StudentSheets:
@@ -40,7 +40,7 @@ class StudentSheets:
         about: What they are, for the ledger of outputs.
     """
 
-    def __init__(self, chosen: CatalogEntry, key: str, options: argparse.Namespace) -> None:
+    def __init__(self, chosen: CatalogEntry, key: str, options: Options) -> None:
         self._key, self._options = key, options
         self._entry = stamped(chosen, key) if isinstance(chosen, OwnSheet) else chosen
         self._values: dict[str, Values] = {}

@@ -19,7 +19,6 @@ from typing import Any
 
 from redislab.sheets.course import privacy
 from redislab.sheets.course.course_key import key_file, key_fingerprint, load_key
-from redislab.textfiles import Remembered
 
 LEDGER_FILE = ".redislab-outputs.json"
 JOURNAL_FILE = ".redislab-outputs.log"
@@ -68,11 +67,25 @@ class Outputs:
         if not self._force and (foreign := [path for path in existing if not self.is_own(path)]):
             raise ValueError(
                 f"nothing was written, because that would replace {privacy.list_paths(foreign)}:"
-                " edited, or made by something else, or for another sheet, key or edition, or"
-                " before your own questions changed. Check --key, choose another place for the"
-                " output, or add --force to replace anyway."
+                f" {foreign[0].name} {self._why_foreign(foreign[0].resolve())}. Choose another"
+                " place for the output, or add --force to replace anyway."
             )
         self._require_ignored(paths)
+
+    def _why_foreign(self, path: Path) -> str:
+        entry = _matching_entry(self._ledger(path.parent), path)
+        if not entry:
+            return "was edited, or made by something else"
+        if entry["command"] != self._command:
+            return f"was written by `{entry['command']}`"
+        sheets, _, key_id = entry["about"].rpartition("/")
+        if self._command != "grade":
+            return f"is for {entry['about']}, but this is {self._about}"
+        if not self._about.endswith(key_id):
+            return "is for another course key"
+        if "," in sheets:
+            return f"is the table of sheets {sheets}, which `grade hand-ins` writes again"
+        return f"is sheet {sheets}'s table"
 
     def is_own(self, path: Path) -> bool:
         """Return whether a file is this command's unedited output, made for the same purpose."""
@@ -82,9 +95,14 @@ class Outputs:
         expected = self._entry(path.read_bytes())
         recorded = self._ledger(path.parent)["files"].get(path.name)
         if isinstance(recorded, dict) and recorded.get("sha256") == expected["sha256"]:
-            return recorded == expected
+            return recorded == expected or self._has_fewer_sheets(recorded)
         # Jupyter rewrites a notebook that was only looked at. Any other change is an edit.
         return (recorded is None or path.suffix == ".ipynb") and self._recognize(path)
+
+    def _has_fewer_sheets(self, entry: dict[str, str]) -> bool:
+        """Return whether a file is a table of grades that loses nothing by this run's."""
+        before, now = (set(x.replace("/", ",").split(",")) for x in (entry["about"], self._about))
+        return entry["command"] == self._command == "grade" and before <= now
 
     def has_written(self, path: Path, data: bytes) -> bool:
         """Return whether a file exists, and had this content before any edits."""
@@ -145,13 +163,6 @@ def blank_handouts(paths: Mapping[str, Path]) -> set[str]:
     }
 
 
-def recorded_purpose(path: Path) -> str:
-    """Return the `about` that an existing file was written with, or ""."""
-    path = path.resolve()
-    entry = _read_ledger(path.parent)["files"].get(path.name) if path.is_file() else None
-    return str(entry.get("about", "")) if isinstance(entry, dict) else ""
-
-
 def handed_out_edition(key_option: str | None, sheet: str) -> int | None:
     """Return the edition of a sheet that `make` last made for a class list with this key."""
     edition = _recorded(key_option, "editions", sheet)
@@ -163,17 +174,17 @@ def record_edition(key_option: str | None, sheet: str, edition: int) -> None:
     _record(key_option, "editions", sheet, edition)
 
 
-def recorded_encoding(key_option: str | None) -> Remembered | None:
+def recorded_encoding(key_option: str | None) -> str | None:
     """Return the encoding that was last named for the tables of the course with this key."""
     match _recorded(key_option, "encodings", "tables"):
-        case {"name": str(name), "words": list(words)}:
-            return Remembered(name, frozenset(words))
+        case {"name": str(name)}:
+            return name
     return None
 
 
-def record_encoding(key_option: str | None, name: str, words: set[str]) -> None:
-    """Note in the ledger beside the key file the tables' encoding, and the words that it read."""
-    _record(key_option, "encodings", "tables", {"name": name, "words": sorted(words)})
+def record_encoding(key_option: str | None, name: str) -> None:
+    """Note the tables' encoding in the ledger beside the key file."""
+    _record(key_option, "encodings", "tables", {"name": name})
 
 
 def _recorded(key_option: str | None, part: str, name: str) -> object:

@@ -1,6 +1,7 @@
-"""Turn answers into grades. Start with `grading.py`, which scores a notebook.
+"""Turn answers into grades. Start with `grading.py`, which gives a notebook its `marks.py`.
 
 `own_marks.py` scores an instructor's own questions, and `words.py` has their points for answers in
-words. `cache.py` spares a notebook a second run. `results.py` picks one grade per student, also
-from `old_records.py`. `grades.py`, `feedback.py` and `gradebook.py` write them.
+words. `cache.py` spares a notebook a second run. `results.py` picks one grade per student, with the
+points from `overriding.py`. `grades.py`, `feedback.py` and `gradebook.py` write them. `upgrade.py`
+converts what versions 2.0 and 2.1 stored.
 """

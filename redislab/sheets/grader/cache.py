@@ -18,21 +18,28 @@ from redislab.sheets.submissions.records import Task
 
 
 class MarksCache:
-    """The grades of single notebooks, before anything that the instructor decides."""
+    """The grades of single notebooks, before anything that the instructor decides.
 
-    def __init__(self, folder: Path, limits: Limits) -> None:
+    Args:
+        folder: Where they are kept.
+        limits: The limits that the notebooks run with.
+        sources: The folders with the grader's code and questions, if not the installed ones.
+    """
+
+    def __init__(self, folder: Path, limits: Limits, *sources: Path) -> None:
         self._folder, self._limits = folder, limits
+        self._grader = _digest(sources or (Path(redislab.__file__).parent, notebooks.folder()))
 
     def get(self, task: Task) -> Grade | None:
         """Return a notebook's grade, or None if it has to run."""
         with suppress(FileNotFoundError, ValueError, LookupError, TypeError):
-            return _grade(json.loads(self._path(task).read_bytes()), task)
+            return from_json(json.loads(self._path(task).read_bytes()), task)
         return None
 
     def put(self, task: Task, grade: Grade) -> None:
-        """Keep a notebook's grade."""
-        stored = asdict(grade) | {"student": None, "file": ""}
-        replace_file(self._path(task), json.dumps(stored).encode())
+        """Keep a notebook's grade, unless another run might give another, as after a timeout."""
+        if grade.is_repeatable:
+            replace_file(self._path(task), json.dumps(asdict(grade)).encode())
 
     def _path(self, task: Task) -> Path:
         work = task.work
@@ -40,34 +47,30 @@ class MarksCache:
             *(task.digest, work.encoding_note, work.sheet, work.edition),
             *(task.student.id, task.seed, task.notes),
             task.own and replace(task.own, path=Path()),
-            *(self._limits, _graders_digest()),
+            *(self._limits, self._grader),
         )
         return self._folder / f"{hashlib.sha256(ascii(causes).encode()).hexdigest()}.json"
 
 
+def from_json(stored: dict[str, Any], task: Task) -> Grade:
+    """Return a notebook's grade from the cache, or from a hand-in's `old_grade`."""
+    marks = []
+    for each in stored["marks"]:
+        failed = tuple(FailedTest(**test) for test in each.get("failed_tests", ()))
+        marks.append(Mark(**each | {"failed_tests": failed}))
+    fields = {name: stored[name] for name in ("edition", "language")}
+    for name in ("notes", "remarks", "holds"):
+        fields[name] = tuple(Note(**each) for each in stored[name])
+    possible = stored["possible"]
+    return Grade(task.student, task.work.sheet, possible, tuple(marks), task.name, **fields)
+
+
 @cache
-def _graders_digest() -> str:
-    """Return a checksum of the package and its sheets. A clone changes without a new version."""
-    package, digest = Path(redislab.__file__).parent, hashlib.sha256(sys.version.encode())
-    for folder in (package, notebooks.folder()):
+def _digest(folders: tuple[Path, ...]) -> str:
+    """Return a checksum of the grader's sources. A clone changes without a new version."""
+    digest = hashlib.sha256(sys.version.encode())
+    for folder in folders:
         for path in sorted(folder.rglob("*")):
             if path.suffix in {".py", ".po", ".ipynb"}:
                 digest.update(path.read_bytes())
     return digest.hexdigest()
-
-
-def _grade(stored: dict[str, Any], task: Task) -> Grade:
-    marks = (
-        Mark(**each | {"failed_tests": tuple(FailedTest(**x) for x in each["failed_tests"])})
-        for each in stored["marks"]
-    )
-    notes: dict[str, Any] = {
-        x: tuple(Note(**each) for each in stored[x]) for x in ("notes", "remarks", "holds")
-    }
-    return replace(
-        Grade(**stored | notes),
-        student=task.student,
-        file=task.name,
-        marks=tuple(marks),
-        open_questions=(),
-    )

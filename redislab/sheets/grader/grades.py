@@ -3,19 +3,15 @@
 import csv
 import io
 import re
-import zlib
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from redislab.sheets.grader.marks import Grade, Mark, Note
+from redislab.sheets.submissions.file_names import safe_filename
 
 NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
 """Marks a grade that stays out of the gradebook."""
-
-
-class GradedElsewhere(Grade):
-    """The row of a student who handed in nothing, and has points in the gradebook."""
 
 
 def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False) -> str:
@@ -35,18 +31,20 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
     out = io.StringIO()
     writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
     question_headings = [f"question {number}" for number in range(1, max_questions + 1)]
-    writer.writerow(["student", "name", "sheet", "points", "of", *question_headings, "notes"])
+    writer.writerow(
+        ["student", "name", "sheet", "points", "of", *question_headings, "file", "notes"]
+    )
     for grade in grades:
         numbers = [grade.points, grade.possible, *(mark.points for mark in grade.marks)]
         shown = [f"{number:g}".replace(".", point) for number in numbers]
-        if isinstance(grade, GradedElsewhere) or (grade.held and (plain or not grade.marks)):
+        if not grade.is_final and (plain or not grade.marks):
             shown = ["", shown[1]]
         blank = [""] * (max_questions + 2 - len(shown))
         identity = (escape(grade.student.id), escape(grade.student.name), grade.sheet)
         notes = notes_for_instructor(grade)
         if not plain and as_text(notes).startswith("="):  # escaping costs the line breaks
             notes = as_text(notes)
-        writer.writerow([*identity, *shown, *blank, notes])
+        writer.writerow([*identity, *shown, *blank, grade.file, notes])
     return out.getvalue()
 
 
@@ -158,10 +156,3 @@ def as_text(cell: str) -> str:
 def page_name(sheet: str, student: str) -> str:
     """Return the file name of the feedback page for a student ID."""
     return f"sheet-{sheet}-{safe_filename(student)}.html"
-
-
-def safe_filename(student: str) -> str:
-    """Convert a student ID into a file name component that is valid on any system."""
-    part = re.sub(r"[^\w@.+-]+", "-", student).strip(".-")
-    # The checksum keeps IDs apart that differ only in the replaced characters.
-    return part if part == student else f"{part}-{zlib.crc32(student.encode()):08x}".lstrip("-")

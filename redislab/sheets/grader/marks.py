@@ -95,7 +95,10 @@ class Grade:
         edition: The edition that was graded; None means the newest.
         language: The language of the marks and the feedback page.
         open_questions: The names of the questions whose points are not final.
-        is_missing: Whether the student handed in nothing.
+        is_missing: Whether the student handed in nothing, and no override gives them points.
+        has_points: False if they therefore get no grade.
+        candidates: The student's files that may be the last, one for each set of answers.
+        warnings: What the instructor must know about the student's overrides.
         is_repeatable: Whether another run would give the same. It may not after a time limit.
     """
 
@@ -113,6 +116,9 @@ class Grade:
     language: str = ENGLISH
     open_questions: tuple[str, ...] = ()
     is_missing: bool = False
+    has_points: bool = True
+    candidates: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
     is_repeatable: bool = True
 
     @property
@@ -125,6 +131,11 @@ class Grade:
     def held(self) -> bool:
         """Whether the grade stays out of the gradebook until the instructor has reviewed it."""
         return bool(self.holds)
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the points go into the gradebook."""
+        return self.has_points and not self.held
 
     @property
     def is_decided(self) -> bool:

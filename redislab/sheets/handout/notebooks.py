@@ -27,8 +27,7 @@ from redislab.i18n.catalog import Catalog
 from redislab.i18n.messages import language_code
 from redislab.sheets import markers
 from redislab.sheets.catalog import CatalogEntry
-from redislab.sheets.handout import own_cells
-from redislab.sheets.handout.repository import repository_url
+from redislab.sheets.handout import own_cells, repository
 from redislab.sheets.handout.source_check import check_cells, strip_solutions
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.seeds import SAMPLE
@@ -239,7 +238,7 @@ def fill_in_repository(text: str, language: str) -> str:
     """Put the repository's address into a cell's text, or say how to install without one."""
     if _REPOSITORY_PLACEHOLDER not in text:
         return text
-    if address := repository_url():
+    if address := repository.repository_url():
         return text.replace(_REPOSITORY_PLACEHOLDER, address)
     with use_language(language):
         advice = tr("Run these commands in the course's folder. Ask your instructor for a copy.")

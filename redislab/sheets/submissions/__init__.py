@@ -1,6 +1,6 @@
-"""Read what students handed in, and decide whose it is. Start with `matching.py`.
+"""Read what students handed in, and decide whose it is. Start with `hand_ins.py`, which keeps it.
 
 `archives.py` reads folders and zip files, `submission.py` a notebook, `uploaders.py` a file's name,
-and `overrides.py` the instructor's corrections, with `tables.py`. `store.py` keeps the hand-ins,
-and `repeats.py` relates them to later ones. `records.py` has the data that the grader gets.
+and `upload_times.py` Moodle's times. `matching.py` turns the files into the `records.py` that the
+grader gets, with the instructor's `overrides.py`, which are read by `override_file.py`.
 """

@@ -13,15 +13,13 @@ import unicodedata
 import zipfile
 import zlib
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
+from typing import Any
 
-from redislab.sheets.course.outputs import LEDGER_FILE
-from redislab.sheets.course.privacy import IGNORE_FILE
-from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.submission import (
     BYTES_MAX,
     EXTENSIONS,
@@ -33,6 +31,8 @@ from redislab.sheets.submissions.uploaders import uploader_in
 from redislab.textfiles import EncodingError, decode
 
 PathParts = tuple[str, ...]
+type Parsed = dict[str, File]
+"""The sheets that have been read, by their digest."""
 
 DEPTH_MAX = 4
 """The maximum nesting depth of zip files, including the platform's download."""
@@ -59,7 +59,7 @@ _UNSUPPORTED_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".tgz", ".bz2", ".xz")
 _LITTER = (
     *("__macosx", ".ds_store", "._*", ".localized", ".spotlight-v100", ".fseventsd", ".trash*"),
     *("thumbs.db", "desktop.ini", ".directory", "__pycache__", ".ipynb_checkpoints", ".git"),
-    *(IGNORE_FILE, LEDGER_FILE),
+    *(".gitignore", ".redislab-*"),
 )
 # A zip file does not record the code page of its names. The first is the format's own default.
 _CODE_PAGES = (
@@ -85,11 +85,12 @@ class File:
         digest: The checksum of its content, or "" if it wasn't read.
         source: The name of the folder or zip file that `parts` start in.
         shared: The folders around all files of that download, which name no sender.
-        encoding: The `--encoding` that it was read with.
-        is_given: Whether this run was given the file, and hasn't only found it in the store.
-        owner: The student whom it was first matched to, with the name that they had then.
-        runs: The numbers of the runs that were given it.
+        encoding: The `--encoding` that it needed.
+        uploaded: When it was uploaded, if Moodle's worksheet says so.
+        stored: Its path from `hand-ins` on, or "" if it isn't there yet.
+        filed_under: The first word of the folder that `grade` put it in, or None if it didn't.
         arrival: When it was first stored. That only helps the instructor, and decides no grade.
+        old_grade: The marks that stand for a notebook which only version 2.0 has seen.
         has_namesake: Whether another file has the same path.
     """
 
@@ -102,29 +103,52 @@ class File:
     source: str = ""
     shared: PathParts = ()
     encoding: str | None = None
-    is_given: bool = True
-    owner: Student | None = field(default=None, compare=False)
-    runs: tuple[int, ...] = (0,)
+    uploaded: str = ""
+    stored: str = ""
+    filed_under: str | None = None
     arrival: str = ""
+    old_grade: dict[str, Any] | None = None
     has_namesake: bool = False
 
     @property
     def name(self) -> str:
-        """The path as it is reported, with the version if the path alone is ambiguous."""
-        return "/".join(self.parts) + (f" #{self.version}" if self.has_namesake else "")
+        """The path as it is reported."""
+        return self.stored or (self.origin if self.has_namesake else self.path)
+
+    @property
+    def path(self) -> str:
+        """The path inside the download."""
+        return "/".join(self.parts)
+
+    @property
+    def origin(self) -> str:
+        """That path with the version."""
+        return f"{self.path} #{self.version}"
+
+    @property
+    def key(self) -> object:
+        """What tells it from all others, even if the same stored file came in several ways."""
+        return self.stored, self.source, self.origin
+
+    @property
+    def folder(self) -> str:
+        """The student's folder that it is in, or "unassigned", or ""."""
+        parts = self.stored.split("/")
+        return parts[2] if len(parts) > 3 else ""
+
+    @property
+    def is_placed(self) -> bool:
+        """Whether the instructor has put it into its folder."""
+        return bool(self.folder) and self.filed_under != self.folder.partition(" ")[0]
 
     @property
     def version(self) -> str:
         """What tells the file from others with its path, however many more come."""
         return (self.digest or hashlib.sha256(self.reason.encode()).hexdigest())[:VERSION_DIGITS]
 
-    @property
-    def is_litter(self) -> bool:
-        """Whether a program left the file there, so that it is nobody's work."""
-        return _is_litter(self.parts[-1])
 
-
-def _is_litter(name: str) -> bool:
+def is_litter(name: str) -> bool:
+    """Return whether a program left a file of this name, so that it is nobody's work."""
     return any(fnmatchcase(name.lower(), pattern) for pattern in _LITTER)
 
 
@@ -134,8 +158,9 @@ def collect(
     ignore: Collection[Path] = (),
     encoding: str | None = None,
     copies: Path | None = None,
+    parsed: Parsed | None = None,
 ) -> list[File]:
-    """Return every file in `source`, sorted by name. Names are unique.
+    """Return every file in `source` but the litter, sorted by name. Names are unique.
 
     Args:
         source: A folder, a zip file or a single notebook.
@@ -143,14 +168,15 @@ def collect(
             non-UTF-8 names.
         ignore: The instructor's own files and folders, which are not submissions.
         encoding: The encoding of the files and names that aren't UTF-8; None guesses it.
-        copies: A folder that gets a copy of each sheet, named by its `File.digest`.
+        copies: A folder that gets a copy of each file that is read, named by its `File.digest`.
+        parsed: Spares a sheet a second parse, and gets the new ones.
 
     Raises:
         ValueError: `source` is a zip file that cannot be read.
     """
     with tempfile.TemporaryDirectory(prefix="redislab-unzip-") as scratch:
         ignored = {each.resolve() for each in ignore}
-        reader = _Reader(Path(scratch), names_student, ignored, encoding, copies)
+        reader = _Reader(Path(scratch), names_student, ignored, encoding, copies, parsed)
         around = source.resolve().name
         if source.is_dir():
             found = list(reader.read_folder(source, ()))
@@ -161,18 +187,39 @@ def collect(
         else:
             found = reader.read_file(source, reader.decode_path(os.fsencode(source.name)), 0, None)
             around = source.resolve().parent.name
-    shared = set.intersection(*({*x.parts[:-1]} for x in found)) if len(found) > 1 else ()
-    return with_unique_names(
-        replace(each, source=around, shared=tuple(sorted(shared)), encoding=encoding)
-        for each in found
-    )
-
-
-def with_unique_names(files: Iterable[File]) -> list[File]:
-    """Sort files by name. Of those with the same path and content, only the last is kept."""
-    unique = {(each.parts, each.version): each for each in files}
+    unique = {(x.parts, x.version): x for x in found if not is_litter(x.parts[-1])}
     paths = Counter(parts for parts, _ in unique)
-    return [replace(unique[x], has_namesake=paths[x[0]] > 1) for x in sorted(unique)]
+    shared = set.intersection(*({*x[:-1]} for x in paths)) if len(unique) > 1 else ()
+    return [
+        replace(x, source=around, shared=tuple(sorted(shared)), has_namesake=paths[x.parts] > 1)
+        for _, x in sorted(unique.items())
+    ]
+
+
+def read_file(
+    path: Path, parts: PathParts, encoding: str | None, parsed: Parsed | None = None
+) -> File:
+    """Read a file that isn't a zip file. The arguments are as for `collect`."""
+    digest = ""
+    try:
+        with path.open("rb") as opened:
+            data = opened.read(BYTES_MAX)
+        digest = hashlib.sha256(data).hexdigest()
+        if parsed and digest in parsed:
+            return replace(parsed[digest], parts=parts)
+        work = replace(read(path, encoding), path=Path(*parts))
+    except UnreadableError as error:
+        reason = str(error)
+    except OSError as error:
+        reason = f"it cannot be read: {error.strerror}"
+    except Exception as error:  # one malformed file must not stop the whole class
+        reason = f"it is a damaged notebook ({type(error).__name__})"
+    else:
+        file = File(parts, work, solutions=b'"edition_for"' in data, digest=digest)
+        if work.encoding_note:
+            return replace(file, encoding=encoding)
+        return file if parsed is None else parsed.setdefault(digest, file)
+    return File(parts, reason=reason, lost=".ipynb" in parts[-1].lower(), digest=digest)
 
 
 class _OverQuotaError(Exception):
@@ -204,6 +251,7 @@ class _Reader:
     ignore: set[Path]
     encoding: str | None
     copies: Path | None
+    parsed: Parsed | None
 
     def read_folder(self, path: Path, parts: PathParts) -> Iterator[File]:
         try:
@@ -232,27 +280,12 @@ class _Reader:
         self, path: Path, parts: PathParts, depth: int, budget: _Budget | None
     ) -> list[File]:
         """Read a notebook or a zip file that lies inside `depth` zip files."""
-        digest = ""
-        try:
-            if _is_zip(path, parts[-1]):
-                return self.read_archive(path, parts, depth + 1, budget)
-            with path.open("rb") as file:
-                digest = hashlib.sha256(file.read(BYTES_MAX)).hexdigest()
-            work = replace(read(path, self.encoding), path=Path(*parts))
-            data = path.read_bytes()
-        except _OverQuotaError:
-            raise
-        except UnreadableError as error:
-            reason = str(error)
-        except OSError as error:
-            reason = f"it cannot be read: {error.strerror}"
-        except Exception as error:  # one malformed file must not stop the whole class
-            reason = f"it is a damaged notebook ({type(error).__name__})"
-        else:
-            if self.copies:
-                (self.copies / digest).write_bytes(data)
-            return [File(parts, work, solutions=b'"edition_for"' in data, digest=digest)]
-        return [File(parts, reason=reason, lost=".ipynb" in parts[-1].lower(), digest=digest)]
+        if _is_zip(path, parts[-1]):
+            return self.read_archive(path, parts, depth + 1, budget)
+        file = read_file(path, parts, self.encoding, self.parsed)
+        if self.copies and file.digest and path.stat().st_size <= BYTES_MAX:
+            shutil.copyfile(path, self.copies / file.digest)
+        return [file]
 
     def read_archive(
         self, path: Path, parts: PathParts, depth: int, budget: _Budget | None
@@ -347,14 +380,15 @@ def _suffix(name: str) -> str:
 
 
 def _is_zip(path: Path, name: str) -> bool:
-    with path.open("rb") as file:
+    with suppress(OSError), path.open("rb") as file:
         return file.read(4) == b"PK\x03\x04" or _suffix(name) == ".zip"
+    return False
 
 
 def _skip_if_hidden(parts: PathParts, names: PathParts) -> File | None:
     """Report a hidden file. A hidden folder is reported once, with everything in it."""
     for at, name in enumerate(names):
-        if name.startswith(".") or _is_litter(name):
+        if name.startswith(".") or is_litter(name):
             return File((*parts, *names[: at + 1]), reason="it is a hidden or system file")
     return None
 

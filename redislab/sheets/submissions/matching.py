@@ -1,15 +1,14 @@
 """Match each submitted exercise sheet to a student, and flag what the instructor has to decide.
 
-A file can identify a student in two ways. Its sender is the uploader, according to the file name
-that the learning platform assigned (`uploaders.py`). Its owner is the student for whom the sheet
-was generated, according to the seed or ID in the notebook. The sender gets the grade; the owner
-gets it only if the file name does not identify the sender. Nothing depends on file times or file
-order.
+A file's sender is the student whose folder it is in, or else the uploader that its path names
+(`uploaders.py`). Its owner is the student for whom the sheet was generated, according to the seed
+or ID in the notebook. The sender gets the grade; the owner gets it only if there is no sender.
+Nothing depends on file times, file order, or the run that a file came in.
 """
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from redislab.i18n import tr_noop
@@ -19,11 +18,20 @@ from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, accepted_seeds, normalize_id, seed_of
 from redislab.sheets.submissions.archives import File
-from redislab.sheets.submissions.overrides import Overrides
+from redislab.sheets.submissions.file_names import UNASSIGNED, folder_id
+from redislab.sheets.submissions.overrides import NO_STUDENT, Overrides
 from redislab.sheets.submissions.records import Flag, Hold, SubmissionBatch, Task
-from redislab.sheets.submissions.repeats import Owners, without_repeats
 from redislab.sheets.submissions.submission import Submission
-from redislab.sheets.submissions.uploaders import Attempt, Directory, Evidence, Sender, is_replaced
+from redislab.sheets.submissions.uploaders import (
+    Attempt,
+    Directory,
+    Evidence,
+    Sender,
+    has_name,
+    is_replaced,
+    is_same_person,
+    may_be_renamed,
+)
 
 VERSIONS_MAX = 10
 """The maximum number of versions of one sheet that are graded for a student."""
@@ -47,7 +55,7 @@ def match_files(
     """Match the files that were handed in for a sheet to students.
 
     Args:
-        files: The files, after `with_known_sheet`. Their names are unique.
+        files: The files, after `with_known_sheet`.
         key: The course key.
         students: The class. By default, everyone who is named on a sheet.
         sheet: The name of the sheet.
@@ -63,21 +71,42 @@ def match_files(
     name = own.name if own else ""
     directory = Directory(students, platform, name)
     senders = directory.senders([x.parts for x in files], [x.source for x in files])
-    owners = Owners(students)
-    if not students:
-        ids = sorted({file.work.student for file in files if file.work and file.work.student})
-        students = list({normalize_id(each): Student(each) for each in ids}.values())
+    is_listed = bool(students)
+    if not is_listed:
+        students = _named_in(files)
         directory = Directory(students, own_sheet=name)
-    batch = SubmissionBatch(sheet, edition or find_sheet(sheet, own).edition, own)
-    matcher = _Matcher(batch, key, students, directory, owners, edition)
-    assigned = overrides.assignments(files, sheet, directory) if overrides else {}
-    uploads = without_repeats(zip(files, senders, strict=True), assigned)
-    for file, sender in uploads:
-        if file.work and sender.account:
-            matcher.attempts.setdefault(sender.account, []).append(sender.attempt)
-    for file, sender in uploads:
-        matcher.add(file, sender, assigned)
-    return matcher.finish(edition or class_edition)
+    batch = SubmissionBatch(sheet, edition or find_sheet(sheet, own).edition, own, list(students))
+    batch.files = {file.name: file for file in files}
+    assigned = overrides.assignments(files, batch) if overrides else {}
+    matcher = _Matcher(batch, key, directory, edition)
+    matcher.add(zip(files, _with_upload_times(files, senders), strict=True), assigned)
+    matcher.finish(edition or class_edition)
+    if not is_listed:
+        named = {x.student for x in batch.tasks} | {x.student for x in batch.flags}
+        batch.students = sorted(named, key=lambda each: normalize_id(each.id))
+    return batch
+
+
+def _named_in(files: Sequence[File]) -> list[Student]:
+    """Return the students on the sheets, and those whom only a folder names."""
+    ids = sorted({file.work.student for file in files if file.work and file.work.student})
+    folders = {file.folder.partition(" ")[0] for file in files if file.filed_under is not None}
+    folders -= {"", UNASSIGNED, *(folder_id(Student(each)) for each in ids)}
+    return list({normalize_id(each): Student(each) for each in [*sorted(folders), *ids]}.values())
+
+
+def _with_upload_times(files: Sequence[File], senders: Sequence[Sender]) -> list[Sender]:
+    """Order Moodle's uploads. A file that was there at an earlier time too wasn't uploaded anew."""
+    times = defaultdict(set)
+    for file, sender in zip(files, senders, strict=True):
+        if file.uploaded:
+            times[sender.account, file.version].add(int(re.sub(r"\D", "", file.uploaded)))
+    found = list(senders)
+    for at, (file, sender) in enumerate(zip(files, senders, strict=True)):
+        if seen := times[sender.account, file.version]:
+            number = 2 * max(seen) + (len(seen) == 1)
+            found[at] = replace(sender, attempt=Attempt((sender.account,), number))
+    return found
 
 
 def full_name(student: Student) -> str:
@@ -112,24 +141,37 @@ def with_known_sheet(file: File, edition: int | None, own: OwnSheet | None) -> F
 
 @dataclass(frozen=True)
 class _Upload:
-    """A readable sheet and the evidence for whose it is.
+    """A file and the evidence for whose it is.
 
     Attributes:
         named: The student whose ID is on the sheet.
         seeded: The student whose seed is on the sheet.
+        assigned: Whether the instructor has decided that it counts for its sender.
     """
 
     file: File
-    work: Submission
     sender: Sender
-    named: Student | None
-    seeded: Student | None
-    assigned: bool
+    named: Student | None = None
+    seeded: Student | None = None
+    assigned: bool = False
+
+    @property
+    def work(self) -> Submission:
+        """The sheet of a readable file."""
+        assert self.file.work is not None
+        return self.file.work
 
     @property
     def owner(self) -> Student | None:
         """The student whom the sheet was made for, by its seed or else by the ID in it."""
         return self.seeded or self.named
+
+    @property
+    def student(self) -> Student | None:
+        """The student whom the file counts for, unless there is a doubt."""
+        if self.sender.evidence >= Evidence.NAME:
+            return self.sender.students[0]
+        return self.named or self.seeded
 
     def is_for(self, student: Student) -> bool:
         """Return whether the sheet was made for the student, as far as it shows."""
@@ -137,63 +179,83 @@ class _Upload:
             return self.seeded == student
         return self.named == student or not self.work.student
 
+    def given_to(self, student: Student, *, assigned: bool) -> _Upload:
+        """Return the upload with this sender, whatever its path says."""
+        sender = Sender(Evidence.ACCOUNT, (student,), attempt=self.sender.attempt)
+        return replace(self, sender=sender, assigned=assigned)
+
+
+def _without_repeats(uploads: Iterable[_Upload]) -> list[_Upload]:
+    """Keep the most telling way in which a student's file came. Another sender's is a copy."""
+
+    def rank(upload: _Upload) -> tuple[bool, int, int, int, str]:
+        sender, path = upload.sender, upload.file.path
+        number = sender.attempt.number if sender.attempt else 0
+        return not sender.account, -number, -sender.evidence, len(path), path + upload.file.name
+
+    groups: dict[object, dict[object, _Upload]] = defaultdict(dict)
+    for upload in sorted(uploads, key=lambda each: (not each.assigned, rank(each))):
+        file, sender = upload.file, upload.sender
+        who = upload.student or sender.students
+        if sender.evidence is Evidence.OUTSIDER or sender.is_disputed:
+            who = sender.students
+        # Only its name tells one file that wasn't read from another.
+        kept = groups[file.digest or (file.reason, file.parts[-1]), who]
+        if not kept or (sender.account and not any(each.assigned for each in kept.values())):
+            kept.setdefault((sender.account, sender.attempt and sender.attempt.series), upload)
+    found = [upload for kept in groups.values() for upload in kept.values()]
+    return sorted(found, key=lambda each: (each.file.parts, each.file.version))
+
 
 class _Matcher:
-    """Builds a `SubmissionBatch` from files that are added one by one."""
+    """Fills a `SubmissionBatch`."""
 
     def __init__(
-        self,
-        batch: SubmissionBatch,
-        key: str,
-        students: Sequence[Student],
-        directory: Directory,
-        owners: Owners,
-        edition: int | None,
+        self, batch: SubmissionBatch, key: str, directory: Directory, edition: int | None
     ) -> None:
-        self.batch = batch
-        self.key = key
-        self.students = students
-        self.directory = directory
-        self.owners = owners
-        self.edition = edition
+        self.batch, self.key, self.directory, self.edition = batch, key, directory, edition
+        self.students = batch.students
+        self.folders = {folder_id(each).casefold(): each for each in self.students}
         self.uploads: list[_Upload] = []
-        self.given: list[_Upload] = []  # this run's sheets, whichever they are
         self.unverified: set[str] = set()
         self.attempts: dict[str, list[Attempt | None]] = {}  # each account's readable sheets
         self.seeds: dict[str, dict[str, Student]] = {}
 
-    def add(self, file: File, sender: Sender, assigned: dict[str, Student | None]) -> None:
-        """Record a submitted file; `assigned` has the instructor's manual assignments."""
-        if file.name in assigned:
-            student = assigned[file.name]
-            if student is None:
-                self.batch.strays[file.name] = "the overrides assign it to nobody in the class"
-                return
-            self._flag_reassignment(file, sender, student)
-            sender = Sender(Evidence.ACCOUNT, (student,))
-        is_assigned = file.name in assigned
-        upload = (
-            self._upload(file, file.work, sender, is_assigned=is_assigned) if file.work else None
-        )
-        if upload and file.is_given:
-            self.given.append(upload)
-        if file.owner and not is_assigned and self._has_lost(file, file.owner):
-            return
-        if upload is None:
-            self._add_without_sheet(file, sender)
-        elif upload.work.sheet == self.batch.sheet:
-            self.uploads.append(upload)
-        else:
-            students = sender.students or tuple(filter(None, [upload.owner]))
-            if len(students) != 1:
-                self._flag_unknown_sender(file)
-            students += tuple(self._partly_named(file, sender, students))
-            reason = f"it is sheet {upload.work.sheet}, not sheet {self.batch.sheet}"
-            self._skip(file, students, reason)
+    def add(self, files: Iterable[tuple[File, Sender]], assigned: dict[object, str]) -> None:
+        """Record all files, given those that the overrides assign."""
+        uploads = [self._upload(file, sender) for file, sender in files]
+        new = [each for each in uploads if not each.file.stored]
+        self.batch.error = self._class_wide_error(new or uploads, assigned)
+        for upload in new:
+            if upload.student and not self._doubt(upload):
+                self.batch.filing[upload.file.key] = upload.student
+        placed = []
+        for upload in uploads:
+            if upload.file.key in assigned:
+                placed.append(self._as_assigned(upload, assigned[upload.file.key]))
+            else:
+                placed.append(self._as_filed(upload))
+        uploads = _without_repeats(filter(None, placed))
+        for upload in uploads:
+            if upload.file.work and upload.sender.account:
+                self.attempts.setdefault(upload.sender.account, []).append(upload.sender.attempt)
+        for upload in uploads:
+            file, sender = upload.file, upload.sender
+            if file.work is None:
+                self._add_without_sheet(file, sender)
+            elif file.work.sheet == self.batch.sheet:
+                self.uploads.append(upload)
+            else:
+                students = sender.students or tuple(filter(None, [upload.owner]))
+                if len(students) != 1:
+                    self.batch.unmatched.append(file.name)
+                students += tuple(self._partly_named(file, sender, students))
+                reason = f"it is sheet {file.work.sheet}, not sheet {self.batch.sheet}"
+                self._skip(file, students, reason)
 
-    def _upload(
-        self, file: File, work: Submission, sender: Sender, *, is_assigned: bool
-    ) -> _Upload:
+    def _upload(self, file: File, sender: Sender) -> _Upload:
+        if (work := file.work) is None:
+            return _Upload(file, sender)
         if work.sheet not in self.seeds:
             self.seeds[work.sheet] = {
                 seed: student
@@ -201,25 +263,65 @@ class _Matcher:
                 for seed in accepted_seeds(self.key, work.sheet, student.id)
             }
         named = self.directory.by_id(work.student) if work.student else None
-        return _Upload(
-            file, work, sender, named, self.seeds[work.sheet].get(work.seed), is_assigned
-        )
+        seeded = self.seeds[work.sheet].get(work.seed)
+        if seeded and sender.name and may_be_renamed(sender.name, seeded.name):
+            sender = replace(sender, evidence=Evidence.NONE, students=(seeded,))
+        return _Upload(file, sender, named, seeded)
 
-    def _has_lost(self, file: File, owner: Student) -> bool:
-        """Set a stored file aside if the class list no longer has its student."""
-        if self.owners.has_left(owner):
-            self.batch.strays[file.name] = f"{full_name(owner)} is no longer in the class list"
-        elif successor := self.owners.successor(owner):
-            reason = f"it is from {full_name(owner)}, but {owner.id} is now {successor.name}"
-            self.batch.strays[file.name] = reason
+    def _as_assigned(self, upload: _Upload, student_id: str) -> _Upload | None:
+        """Return an upload for the student that the overrides name, or set it aside."""
+        file, sender = upload.file, upload.sender
+        if student_id == NO_STUDENT:
+            self.batch.strays[file.name] = "the overrides assign it to nobody in the class"
+            return None
+        student = self.directory.by_id(student_id) or Student(student_id)
+        if file.work and sender.evidence >= Evidence.NAME and sender.students != (student,):
+            text = f"the overrides assign their file {file.name} to {full_name(student)}"
+            self._flag(sender.students[0], text, "never")
+        return upload.given_to(student, assigned=True)
+
+    def _as_filed(self, upload: _Upload) -> _Upload | None:
+        """Return an upload for the student whose folder it is in, or set it aside."""
+        file, sender, directory = upload.file, upload.sender, self.directory
+        word, _, name = file.folder.partition(" ")
+        student = self.folders.get(word.casefold()) or (word and directory.by_id(word))
+        if not student and len(namesakes := directory.by_name(file.folder)) == 1:
+            student, name = namesakes[0], ""
+        if file.folder == UNASSIGNED and file.is_placed:
             self.batch.unmatched.append(file.name)
+            self._skip(file, (), "it was moved there")
+        elif file.folder == UNASSIGNED or not (student or (word and file.filed_under)):
+            return upload
+        elif not student:
+            self._add_without_student(file, directory.by_alias(word), name)
+        elif name and has_name(student) and not may_be_renamed(name, student.name):
             # The overrides may be from that other term too, so their points settle nothing.
-            text = (
-                f"{file.name} was not graded: {reason}. If that is the same person, assign the file"
-                " to them. For a new term, start in a new folder"
+            reason = (
+                f"{student.id} is now {student.name}. If that is the same person, rename the"
+                " folder. For a new term, start in a new folder"
             )
-            self.batch.flags.append(Flag(successor, text, "even if decided"))
-        return file.name in self.batch.strays
+            self._skip(file, [student], reason, "even if decided")
+        elif file.is_placed or file.old_grade:
+            return upload.given_to(student, assigned=upload.owner in {None, student})
+        elif name and has_name(student) and not is_same_person(name, student.name):
+            return upload.given_to(student, assigned=False)  # its path may have the former name
+        elif sender.evidence >= Evidence.NAME and sender.students != (student,):
+            students = (student, *sender.students)
+            return replace(upload, sender=Sender(students=students, is_disputed=True))
+        elif sender.evidence is Evidence.NONE and upload.student != student:
+            return upload.given_to(student, assigned=False)
+        else:
+            return upload
+        return None
+
+    def _add_without_student(self, file: File, alias: Student | None, name: str) -> None:
+        """Set aside a file whose folder has an ID that isn't in the class list."""
+        students = (alias,) if alias else self.directory.by_name(name)
+        if students or file.is_placed:
+            self.batch.unmatched.append(file.name)
+            self._skip(file, students, "its folder's ID is not in the class list: rename it")
+        else:
+            self._skip(file, (), f"{file.folder} is no longer in the class list")
 
     def _add_without_sheet(self, file: File, sender: Sender) -> None:
         """Record a file that has no readable sheet, and hold the grades that it may change."""
@@ -231,9 +333,8 @@ class _Matcher:
         self._skip(file, sender.students, file.reason, hold)
         self._skip(file, self._partly_named(file, sender, sender.students), file.reason)
         # What an account uploaded beside a sheet belongs to whoever gets that sheet.
-        is_extra = sender.account in self.attempts if sender.account else file.is_litter
-        if len(sender.students) != 1 and (file.lost or not is_extra):
-            self._flag_unknown_sender(file)
+        if len(sender.students) != 1 and (file.lost or sender.account not in self.attempts):
+            self.batch.unmatched.append(file.name)
 
     def _partly_named(self, file: File, sender: Sender, known: Sequence[Student]) -> list[Student]:
         """Return who else may have sent a file, unless a platform or the instructor says who."""
@@ -244,11 +345,6 @@ class _Matcher:
     def _own_parts(self, file: File) -> list[str]:
         return self.directory.plain([x for x in file.parts if x not in file.shared])
 
-    def _flag_reassignment(self, file: File, sender: Sender, student: Student) -> None:
-        if file.work and sender.evidence >= Evidence.NAME and sender.students != (student,):
-            text = f"the overrides assign their file {file.name} to {full_name(student)}"
-            self.batch.flags.append(Flag(sender.students[0], text))
-
     def _skip(
         self, file: File, students: Sequence[Student], reason: str, hold: Hold = "if missing"
     ) -> None:
@@ -256,17 +352,10 @@ class _Matcher:
         self.batch.strays[file.name] = reason
         text = f"{file.name} was not graded: {reason}"
         quiet = hold == "if missing"
-        self.batch.flags += [Flag(each, text, hold, quiet) for each in students]
+        self.batch.flags += [Flag(each, text, hold, quiet, file.name) for each in students]
 
-    def _flag_unknown_sender(self, file: File) -> None:
-        """Leave a file for the instructor to assign. Until then, nobody gets an automatic zero."""
-        self.batch.unmatched.append(file.name)
-        text = "an unmatched file may be theirs"
-        self.batch.flags.append(Flag(None, text, "if missing", quiet=True))
-
-    def finish(self, class_edition: int | None) -> SubmissionBatch:
-        """Match the recorded uploads to students, and return the batch to grade."""
-        self.batch.error = self._class_wide_error()
+    def finish(self, class_edition: int | None) -> None:
+        """Match the recorded uploads to students."""
         by_student = self._by_student(self.uploads)
         self.batch.entry.questions(self.edition)
         stated = Counter(
@@ -287,18 +376,21 @@ class _Matcher:
                 "These students were matched only by the ID on their sheet, because the uploader"
                 f" could not be checked against a class list: {', '.join(sorted(self.unverified))}."
             )
-        self.batch.strays = dict(sorted(self.batch.strays.items()))
+        graded = {task.name for task in self.batch.tasks}
+        self.batch.strays = {x: y for x, y in sorted(self.batch.strays.items()) if x not in graded}
         self.batch.unmatched = sorted(set(self.batch.unmatched))
-        return self.batch
 
-    def _class_wide_error(self) -> str:
-        """Explain why this run's files would give the whole class wrong grades, if they would."""
+    def _class_wide_error(self, given: list[_Upload], assigned: Collection[object]) -> str:
+        """Explain why these files would give the whole class wrong grades, if they would."""
         sheet = self.batch.sheet
-        uploads = [each for each in self.given if each.work.sheet == sheet]
-        if self.given and not uploads:
-            found = ", ".join(sorted({each.work.sheet for each in self.given}))
+        given = [x for x in given if x.file.work and not x.file.is_placed]
+        uploads = [each for each in given if each.work.sheet == sheet]
+        if given and not uploads:
+            found = ", ".join(sorted({each.work.sheet for each in given}))
             return f"no notebook is sheet {sheet}; the hand-ins have sheet {found}"
-        checked = [u for u in uploads if u.work.seed not in {"", SAMPLE} and not u.assigned]
+        checked = [
+            u for u in uploads if u.work.seed not in {"", SAMPLE} and u.file.key not in assigned
+        ]
         checked = [u for u in checked if not u.work.seed.startswith(PRACTICE_PREFIX)]
         matching = sum(each.seeded is not None for each in checked)
         ids_with_valid_seed = [
@@ -328,32 +420,36 @@ class _Matcher:
                 owners[upload.sender.account].add(upload.owner)
         found: dict[Student, list[_Upload]] = defaultdict(list)
         for upload in uploads:
-            sender, student = upload.sender, upload.named or upload.seeded
-            if other := self._other_id(upload):
-                self._unmatched(upload, f"its path has {other}, which looks like another ID")
-            elif sender.evidence >= Evidence.NAME:
-                found[sender.students[0]].append(upload)
-            elif sender.evidence is Evidence.OUTSIDER:
-                self._unmatched(upload, f"its uploader, {sender.label}, is not in the class list")
-            elif sender.is_disputed:
-                people = " and ".join(map(full_name, sender.students))
-                self._unmatched(upload, f"its path names {people}")
-            elif sender.students and student not in sender.students:
-                self._unmatched(upload, f"{sender.label} could be any of several students")
-            elif len(owners[sender.account]) > 1:
-                self._unmatched(upload, f"{sender.label} uploaded the sheets of several students")
-            elif student is not None:
-                found[student].append(upload)
-            elif upload.work.student:
-                self._unmatched(upload, f"the class list has no student {upload.work.student!r}")
+            sender, doubt = upload.sender, self._doubt(upload)
+            if not doubt and sender.evidence < Evidence.NAME and len(owners[sender.account]) > 1:
+                doubt = f"{sender.label} uploaded the sheets of several students"
+            if upload.student and not doubt:
+                found[upload.student].append(upload)
             else:
-                self._unmatched(upload, "neither the notebook nor its file name says whose it is")
+                self._unmatched(upload, doubt)
         return found
+
+    def _doubt(self, upload: _Upload) -> str:
+        """Return why a file, taken alone, doesn't count for its `student`, or ""."""
+        sender, work = upload.sender, upload.file.work
+        if work and (other := self._other_id(upload)):
+            return f"its path has {other}, which looks like another ID"
+        if sender.evidence >= Evidence.NAME:
+            return ""
+        if sender.evidence is Evidence.OUTSIDER:
+            return f"its uploader, {sender.label}, is not in the class list"
+        if sender.is_disputed:
+            return f"its path names {' and '.join(map(full_name, sender.students))}"
+        if sender.students and upload.student not in sender.students:
+            return f"{sender.label} could be any of several students"
+        if upload.student is None and work and work.student:
+            return f"the class list has no student {work.student!r}"
+        return "" if upload.student else "neither the notebook nor its file name says whose it is"
 
     def _other_id(self, upload: _Upload) -> str:
         """Return a number in the path that may be a mistyped ID, or one from another class."""
         sender, own = upload.sender, normalize_id(upload.work.student)
-        if sender.account or upload.assigned or len(own) < _LONG_ID_DIGITS:
+        if sender.account or sender.evidence is Evidence.ACCOUNT or len(own) < _LONG_ID_DIGITS:
             return ""
         path = "/".join(self.directory.plain(upload.file.parts))
         for number in map(normalize_id, re.findall(r"\d+", path)):
@@ -369,15 +465,15 @@ class _Matcher:
             (student, upload, self.directory.unknown_words(self._own_parts(upload.file), student))
             for student, uploads in by_student.items()
             for upload in uploads
-            if not (upload.sender.account or upload.assigned)
+            if not (upload.sender.account or upload.sender.evidence is Evidence.ACCOUNT)
         ]
         users = Counter(word for _, word in {(s, word) for s, _, words in paths for word in words})
         for student, upload, words in paths:
             rare = " ".join(each for each in words if users[each] < _COMMON_WORD_STUDENTS)
             if rare and student.name:
-                text = f"the path {upload.file.name} has {rare!r}, which may name somebody else"
+                text = f"the path {upload.file.path} has {rare!r}, which may name somebody else"
                 self._flag(student, text, "always")
-                self._flag_unknown_sender(upload.file)
+                self.batch.unmatched.append(upload.file.name)
             elif rare and upload.sender.evidence is Evidence.NONE:
                 self.unverified.add(student.id)
 
@@ -399,7 +495,7 @@ class _Matcher:
             for upload in nameless:
                 text = f"{upload.file.name} is one of several versions, but has no sender's name"
                 self._flag(student, f"{text}, so it could be a classmate's copy", "always")
-                self._flag_unknown_sender(upload.file)
+                self.batch.unmatched.append(upload.file.name)
 
     def _flag_partial_names(
         self, student: Student, uploads: list[_Upload], present: Collection[Student]
@@ -411,7 +507,7 @@ class _Matcher:
         for upload in uploads:
             others = self._partly_named(upload.file, upload.sender, [student])
             others = [each for each in others if len(uploads) > 1 or each not in present]
-            start = f"conflict: the path {upload.file.name} may refer to"
+            start = f"conflict: the path {upload.file.path} may refer to"
             if others:
                 names = " or ".join(map(full_name, others))
                 text = f"{start} {names}, so it could be their copy"
@@ -430,8 +526,8 @@ class _Matcher:
         for student in (*students, *self._partly_named(file, upload.sender, students)):
             subject = "their sheet" if student == owner else "the file"
             text = f"conflict: {subject} {file.name} was not graded, because {reason}"
-            self.batch.flags.append(Flag(student, text, "if missing"))
-        self._flag_unknown_sender(file)
+            self.batch.flags.append(Flag(student, text, "if missing", file=file.name))
+        self.batch.unmatched.append(file.name)
 
     def _from_one_account(self, student: Student, uploads: list[_Upload]) -> list[_Upload]:
         """Keep the uploads of the one account that is the student's, if that can be decided."""
@@ -479,23 +575,30 @@ class _Matcher:
             work = replace(upload.work, edition=self._edition_of(student, upload))
             seed = self._seed_for(student, upload)
             attempts = (each.sender.attempt for each in own or uploads)
-            attempt = upload.sender.attempt
-            replaced = is_replaced(attempt, attempts)
-            task = Task(work, student, seed, tuple(notes), name, upload.assigned, replaced, attempt)
+            replaced = is_replaced(upload.sender.attempt, attempts)
+            task = Task(work, student, seed, tuple(notes), name, upload.assigned, replaced)
             self.batch.tasks.append(replace(task, own=self.batch.own, digest=upload.file.digest))
-            if self.batch.own and not stamps.is_genuine(work.stamp, self.batch.own, self.key):
+            questions = None if upload.file.old_grade else self.batch.own
+            if questions and not stamps.is_genuine(work.stamp, questions, self.key):
                 text = f"{name} doesn't say which version of the questions it was handed out with"
                 self.batch.flags.append(Flag(student, text, "if not full", quiet=True))
             if upload.file.solutions:
                 text = f"{name} is the instructor's edition, with solutions"
                 self._flag(student, text, "always")
-            if upload.sender.account and upload.sender.evidence is Evidence.NONE:
+            if upload.sender.name and upload.sender.students:
+                text = f"the uploader of {name} has another name, {upload.sender.name}"
+                self._flag(student, text, "never")
+            elif upload.sender.account and upload.sender.evidence is Evidence.NONE:
                 self.unverified.add(student.id)
 
     def _seed_for(self, student: Student, upload: _Upload) -> str:
-        """Return the student's own seed. Their sheet tells which, if their ID has two."""
-        if upload.seeded == student:
-            return upload.work.seed
+        """Return the student's own seed. Their sheet tells which, if their ID has or had two."""
+        work = upload.work
+        is_genuine = work.seed != SAMPLE and work.seed == seed_of(
+            self.key, work.sheet, work.student
+        )
+        if upload.seeded == student or (upload.assigned and upload.owner is None and is_genuine):
+            return work.seed
         made_for = upload.work.student if upload.named == student else student.id
         return seed_of(self.key, upload.work.sheet, made_for)
 

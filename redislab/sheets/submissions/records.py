@@ -6,8 +6,8 @@ from typing import Literal
 from redislab.sheets.catalog import CatalogEntry, find_sheet
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Student
+from redislab.sheets.submissions.archives import File
 from redislab.sheets.submissions.submission import Submission
-from redislab.sheets.submissions.uploaders import Attempt
 
 
 @dataclass(frozen=True)
@@ -19,10 +19,9 @@ class Task:
         student: The student who gets the points.
         seed: The seed of that student's numbers.
         notes: Notes for the student's feedback page, in English; the grader translates them.
-        name: The name of the file inside the download.
+        name: The file's `File.name`.
         assigned: Whether the instructor assigned the file to the student.
-        replaced: Whether the platform's names say that a later version came in its place.
-        attempt: Its place among the student's uploads, if the platform's name says so.
+        replaced: Whether the platform says that a later version came in its place.
         own: The instructor's own sheet, if the notebook is one.
         digest: The checksum of the file's content.
     """
@@ -34,7 +33,6 @@ class Task:
     name: str = ""
     assigned: bool = False
     replaced: bool = False
-    attempt: Attempt | None = None
     own: OwnSheet | None = None
     digest: str = ""
 
@@ -48,16 +46,18 @@ class Flag:
     """An issue with a student's submission, reported to the instructor.
 
     Attributes:
-        student: The affected student; None if it could be anyone.
+        student: The affected student.
         text: The message for the instructor. It may name other students.
         hold: The condition under which the grade stays out of the gradebook.
         quiet: Whether to report the issue only if it holds the grade.
+        file: The name of the file, if the issue is that it wasn't graded.
     """
 
-    student: Student | None
+    student: Student
     text: str
     hold: Hold = "never"
     quiet: bool = False
+    file: str = ""
 
 
 @dataclass
@@ -68,8 +68,12 @@ class SubmissionBatch:
         sheet: The name of the sheet.
         edition: The class's edition.
         own: The instructor's own sheet, if that is graded.
+        students: Those who get a row.
+        files: All files, by name.
+        filing: The student whose folder a new file goes into, by `File.key`.
+        named: The names of the files that each row of the overrides names, by its number.
         tasks: The notebooks to grade, including every version that a student submitted.
-        strays: The reason why each remaining file is not graded, by its name inside the download.
+        strays: The reason why each remaining file is not graded, by its name.
         flags: Issues with individual students.
         warnings: Issues with the class as a whole.
         unmatched: The files that the instructor must assign to a student.
@@ -79,6 +83,10 @@ class SubmissionBatch:
     sheet: str
     edition: int
     own: OwnSheet | None = None
+    students: list[Student] = field(default_factory=list)
+    files: dict[str, File] = field(default_factory=dict)
+    filing: dict[object, Student] = field(default_factory=dict)
+    named: dict[int, list[str]] = field(default_factory=dict)
     tasks: list[Task] = field(default_factory=list)
     strays: dict[str, str] = field(default_factory=dict)
     flags: list[Flag] = field(default_factory=list)

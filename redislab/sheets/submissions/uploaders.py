@@ -67,7 +67,7 @@ _ORDINARY_WORDS = frozenset(
 
 @dataclass(frozen=True)
 class Attempt:
-    """A file's place among a student's uploads, according to the name that the platform gave it.
+    """A file's place among a student's uploads, according to the platform.
 
     Attributes:
         series: What the uploads that replace each other have in common.
@@ -111,8 +111,8 @@ def _attempt_in(platform: str, found: re.Match[str]) -> Attempt | None:
         return Attempt((platform, found["account"]), int(found["time"].replace("-", "")))
     if platform == "Canvas":
         # Canvas also numbers the files of one attempt, so only a file of the same name replaces
-        # another. It turns a second x.ipynb into x-1.ipynb.
-        name = re.sub(r"(?:-\d{1,2})?\.\w+$", "", found.string[found.end() :])
+        # another. It turns a second x.ipynb into x-1.ipynb, and a browser into x (1).ipynb.
+        name = re.sub(r"(?:-\d+| ?\(\d+\))*\.\w+$", "", found.string[found.end() :])
         return Attempt((platform, found["account"], name), int(found["attachment"]))
     return None
 
@@ -169,6 +169,7 @@ class Sender:
         label: A description of the uploader, for messages.
         is_disputed: Whether the path names different people, so the sheet can't settle it.
         attempt: Which of the sender's uploads this is, if the platform says so.
+        name: The uploader's name, if only that makes them an outsider.
     """
 
     evidence: Evidence = Evidence.NONE
@@ -177,6 +178,7 @@ class Sender:
     label: str = ""
     is_disputed: bool = False
     attempt: Attempt | None = None
+    name: str = ""
 
 
 class Directory:
@@ -362,7 +364,8 @@ class Directory:
                 evidence = Evidence.NAME if len(students) == 1 else Evidence.NONE
             account = f"{uploader.platform} {uploader.account}"
             label = f"{uploader.name} ({account})" if uploader.name else account
-            found[uploader] = Sender(evidence, students, account, label)
+            name = "" if has_numbers or students else uploader.name
+            found[uploader] = Sender(evidence, students, account, label, name=name)
         return found
 
     def _by_username(self, group: set[Uploader]) -> dict[Uploader, Sender]:
@@ -511,6 +514,12 @@ _FOLDS: tuple[Callable[[str], str], ...] = (str, _without_accents, _ascii_only)
 def is_same_person(one: str, other: str) -> bool:
     """Return whether two names differ at most in their order, case, accents and punctuation."""
     return _same_name(_words(_without_accents(one)), _words(_without_accents(other)))
+
+
+def may_be_renamed(one: str, other: str) -> bool:
+    """Return whether two names may be one person's, such as before and after a marriage."""
+    shared = {*_words(_without_accents(one))} & {*_words(_without_accents(other))}
+    return bool(shared) or is_same_person(one, other)
 
 
 def has_name(student: Student) -> bool:

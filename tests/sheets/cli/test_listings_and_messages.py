@@ -11,6 +11,7 @@ from redislab.sheets.grader import grading
 from redislab.sheets.handout import notebooks
 from redislab.sheets.parsing.forms import Data, Name, Program, Text
 from redislab.sheets.runner.cellcode import is_leftover, parse
+from redislab.sheets.runner.sandbox import Sandbox
 from redislab.sheets.sheet import Note, Sheet
 from redislab.sheets.submissions.records import Student, Task
 from redislab.sheets.submissions.submission import read
@@ -97,7 +98,7 @@ def test_grader_failure_asks_for_a_review(tmp_path, monkeypatch):
     def fail(*_):
         raise OSError("no space left")
 
-    monkeypatch.setattr(grading, "running", fail)
+    monkeypatch.setattr(Sandbox, "start", fail)
     write_files(tmp_path, {"work.ipynb": notebook_json("ada", "x = 1")})
     task = Task(read(tmp_path / "work.ipynb"), Student("ada"), "seed")
     grade = grading.grade_task(task, grading.Limits())

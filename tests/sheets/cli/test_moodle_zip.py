@@ -7,14 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from redislab.sheets.cli import command_grade
 from redislab.sheets.cli.command import main
 from redislab.sheets.handout import printing
 from redislab.sheets.handout.moodle_zip import MoodleZip, find_moodle_zips
 from redislab.sheets.roster.classlist import read_roster
 from redislab.sheets.roster.platforms import _PARTICIPANT_WORDS
-from tests.sheets.cli.test_regrading import everything, hand_in, judge, override, page
-from tests.sheets.sample_submissions import write_files
+from tests.sheets.cli.test_regrading import everything, hand_in, override, page
+from tests.sheets.sample_submissions import judge_all, write_files
 from tests.sheets.students import COURSE_KEY
 
 HEADINGS = "Identifier,Full name,ID number,Status,Grade,Maximum Grade"
@@ -30,7 +29,6 @@ def worksheet(*rows, headings=HEADINGS):
 @pytest.fixture(autouse=True)
 def _course(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(command_grade, "grade", lambda tasks, **_: map(judge, tasks))
     Path("course.key").write_text(COURSE_KEY, "utf-8")
     worksheet(*ROWS)
 
@@ -38,7 +36,7 @@ def _course(tmp_path, monkeypatch):
 @pytest.fixture
 def run(capsys):
     def run_command(*words, code=0):
-        returned, output = main(list(words)), "".join(capsys.readouterr())
+        returned, output = main(list(words), judge_all), "".join(capsys.readouterr())
         assert returned == code, output
         return output
 
@@ -112,8 +110,7 @@ def test_anonymous_worksheets_in_every_language_give_the_same_bytes(monkeypatch)
         (ROWS, ("--moodle-zip", "mine.zip"), "would replace mine.zip"),
     ],
 )
-def test_a_refusal_names_its_cause_and_comes_first(run, monkeypatch, command, rows, more, cause):
-    monkeypatch.setattr(command_grade, "grade", lambda *_, **__: pytest.fail("graded"))
+def test_a_refusal_names_its_cause_and_comes_first(run, command, rows, more, cause):
     worksheet(*rows)
     hand_in("in", "41", "worth 1")
     shutil.copy("course.key", "mine.zip")
@@ -135,7 +132,7 @@ def test_the_zip_has_the_pages_of_all_final_grades(run):
 
     hand_in("in", "41", "worth 1")
     hand_in("in", "42", "worth 1, unclear")
-    assert "42 Ben Roy, whose grade needs review" in run("grade", "in", *OPTIONS)
+    assert "42 Ben Roy, whose grade needs review" in run("grade", "in", *OPTIONS, "--missing-zero")
     assert uploaded() == pages(s41=815, s43=9)
 
     page("41").write_bytes(page("41").read_bytes() + b"Well done!")
@@ -150,7 +147,7 @@ def test_the_zip_has_the_pages_of_all_final_grades(run):
 def test_a_student_who_was_graded_elsewhere_gets_no_page(run):
     worksheet(*(f"{row},,{cell},15" for row, cell in zip(ROWS, ("", "12", ""), strict=True)))
     hand_in("in", "41", "worth 1")
-    assert "42 Ben Roy, who was graded elsewhere" in run("grade", "in", *OPTIONS)
+    assert "42 Ben Roy, who handed in nothing" in run("grade", "in", *OPTIONS, "--missing-zero")
     assert [number for number, _ in uploaded()] == [815, 9]
 
 

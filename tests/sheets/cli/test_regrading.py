@@ -5,21 +5,18 @@ import json
 import re
 import shutil
 import sys
-import time
+import threading
 from contextlib import chdir
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from redislab.sheets.catalog import SHEETS, find_sheet
-from redislab.sheets.cli import command_grade
+from redislab.sheets.catalog import SHEETS
 from redislab.sheets.cli.command import main
-from redislab.sheets.grader.marks import Grade, Mark, Note
 from redislab.sheets.seeds import seed_of
 from redislab.sheets.sheet import Sheet
-from redislab.sheets.submissions.store import STORE_FOLDER
-from tests.sheets.sample_submissions import notebook_json, write_files
+from redislab.sheets.submissions.hand_ins import HandIns
+from tests.sheets.sample_submissions import judge_all, moodle_path, notebook_json, write_files
 from tests.sheets.students import COURSE_KEY
 
 NAMES = {"41": "Ada Lund", "42": "Ben Roy", "43": "Cy Kay"}
@@ -34,26 +31,9 @@ def folder(tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def runs(monkeypatch):
-    """Give a notebook with `worth N` N points without running it. Return each run's tasks."""
-    batches = []
-
-    def grade_notebooks(tasks, **_):
-        batches.append(tasks)
-        return map(judge, tasks)
-
-    monkeypatch.setattr(command_grade, "grade", grade_notebooks)
-    return batches
-
-
-def judge(task):
-    work, code = task.work, "".join(task.work.cells)
-    worth = int(re.search(r"worth (\d+)", code)[1])
-    questions = find_sheet(work.sheet).questions(work.edition)
-    marks = tuple(Mark(q.name, 0 if at else worth, q.points) for at, q in enumerate(questions))
-    notes = (Note("Unclear.", marks[1].question, is_doubt=True),) * ("unclear" in code)
-    possible = sum(each.points for each in questions)
-    return Grade(task.student, work.sheet, possible, marks, task.name, notes)
+def runs():
+    """The tasks of each run that had to grade a notebook."""
+    return []
 
 
 def export(*cells, names=NAMES):
@@ -87,16 +67,41 @@ def points(sheet="5"):
 
 
 def everything():
-    return {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()}
+    """Return all files, but not those that taking the lock leaves."""
+    paths = set(Path().rglob("*")) - {Path("hand-ins/.lock"), Path("hand-ins/.gitignore")}
+    return {path: path.read_bytes() for path in paths if path.is_file()}
+
+
+def stored(pattern="*"):
+    return sorted(Path("hand-ins/sheet-5").glob(f"{pattern}/*.ipynb"))
+
+
+def move(file, folder):
+    target = Path("hand-ins/sheet-5", folder)
+    target.mkdir(exist_ok=True)
+    return file.rename(target / file.name)
+
+
+def attention(output):
+    return output.partition("Needs your attention")[2]
+
+
+def offered(output, points="0"):
+    """Return the rows that the command offers."""
+    rows = output.partition("student,sheet,question,points,file,reason\n")[2]
+    return [row.strip().replace("POINTS", points) for row in rows.splitlines()]
 
 
 @pytest.fixture
-def grade(capsys):
-    def run(source, *more, sheet="5", code=0):
+def grade(capsys, runs):
+    def grader(tasks, **_):
+        runs.append(tasks)
+        return judge_all(tasks)
+
+    def run(source, *more, sheet="5", code=0, is_real=False):
         files = ["--out", f"grades{sheet}.csv", "--gradebook", f"import{sheet}.csv"]
-        returned = main(
-            ["grade", *filter(None, [source]), "--students", "class.csv", *files, *more]
-        )
+        words = ["grade", *filter(None, [source]), "--students", "class.csv", *files, *more]
+        returned = main(words) if is_real else main(words, grader)
         output = "".join(capsys.readouterr())
         assert returned == code, output
         return output
@@ -105,7 +110,7 @@ def grade(capsys):
 
 
 @pytest.mark.end_to_end
-def test_a_term_needs_no_extra_option(grade):
+def test_a_term_with_the_real_grader(grade):
     def solve(sheet, student, place):
         own = Sheet(sheet, seed=seed_of(COURSE_KEY, sheet, student))
         cells = [f"{name} = {own.solved(name).answer!r}" for name in own.questions]
@@ -115,86 +120,114 @@ def test_a_term_needs_no_extra_option(grade):
     for sheet in ("5", "6"):
         assert main(["make", sheet, "--students", "class.csv", "--out", "sheets"]) == 0
         solve(sheet, "41", f"in{sheet}")
-        grade(f"in{sheet}", sheet=sheet)
+        output = grade(f"in{sheet}", sheet=sheet, is_real=True)
+        assert "No hand-in, so no grade: 42 Ben Roy, 43 Cy Kay." in output
     full, other = column("grades5.csv", "of")[0], points("6")
-    assert points() == [full, "0", "0"]
-    assert other == [column("grades6.csv", "of")[0], "0", "0"]
-    adas = page("41").read_bytes()
+    assert points() == column("grades5.csv", "points") == [full, "", ""]
+    assert other == [column("grades6.csv", "of")[0], "", ""]
+    adas, table = page("41").read_bytes(), Path("grades5.csv").read_bytes()
+    assert "Grading" not in grade("in5", is_real=True)
+    assert Path("grades5.csv").read_bytes() == table
 
-    export(full, "0", "4")  # imported, and Cy got points by hand
+    export(full, "", "4")  # imported, and Cy got points by hand
     solve("5", "42", "late")
-    output = grade("late")
-    assert "1 grade as before, 1 changed." in output
-    assert f"42 Ben Roy, sheet 5: 0 -> {full}" in output
+    grade("late", is_real=True)
     assert points() == [full, full, "4"]
-    assert column("grades5.csv", "points")[:2] == [full, full]
     assert set(column("grades5-questions.csv", "full")) == {"2"}
     assert page("41").read_bytes() == adas
 
     export(full, full, "4")
     override("41,5,,9,,Copied a part")
-    assert f"41 Ada Lund, sheet 5: {full} -> 9" in grade("in5")
+    assert f"41 Ada Lund has {full}, but earned 9" in attention(grade("in5", is_real=True))
+    grade("in5", "--replace-grades", "--missing-zero", is_real=True)
     assert points() == ["9", full, "4"]
-    assert f"{full} of {full} points" in page("42").read_text("utf-8")
     assert points("6") == other
-    assert len(list(Path("feedback").glob("*.html"))) == 6
+    assert len(list(Path("feedback").glob("*.html"))) == 3
 
 
-@pytest.mark.usefixtures("runs")
-class TestLateRun:
-    @pytest.fixture(autouse=True)
-    def _hand_ins(self):
-        hand_in("in", "41", "worth 2")
-        hand_in("late", "42", "worth 1")
+@pytest.fixture
+def _hand_ins():
+    hand_in("in", "41", "worth 2")
+    hand_in("late", "42", "worth 1")
 
-    @pytest.mark.parametrize("source", ["late", "in"])
+
+@pytest.mark.usefixtures("_hand_ins")
+class TestFolder:
+    def test_the_table_names_the_file_that_counted(self, grade):
+        grade("in")
+        (file,) = stored("41 Ada Lund")
+        assert column("grades5.csv", "file") == [str(file), "", ""]
+        assert file.read_bytes() == Path("in/sheet-5-41.ipynb").read_bytes()
+
+    def test_a_deleted_file_leaves_no_grade_and_no_page(self, grade):
+        grade("in")
+        stored()[0].unlink()
+        assert "Nothing needs your attention" in grade("hand-ins")
+        assert (points(), page("41").exists()) == (["", "", ""], False)
+        grade("in")
+        assert points() == ["2", "", ""]
+
+    @pytest.mark.parametrize("target", ["41", "41 Ada Lund", "Lund, Ada"])
+    @pytest.mark.parametrize("takes_about", [False, True])
+    def test_a_moved_file_stays_moved(self, grade, target, takes_about):
+        write_files(Path("mail"), {moodle_path("Eve Ng", 9): notebook_json("41", "# worth 2")})
+        assert "was not matched" in grade("mail")
+        for file in list(Path("hand-ins/sheet-5/unassigned").iterdir()):
+            if takes_about or file.suffix == ".ipynb":
+                move(file, target)
+        for source in ("hand-ins/sheet-5", "mail"):
+            assert "Nothing needs your attention" in grade(source)
+            assert (points(), len(stored())) == (["2", "", ""], 1)
+
     @pytest.mark.parametrize(
-        ("before", "after", "expected"),
-        [
-            ("", "", "2"),
-            ("", "2.00", "2"),
-            ("7", "7", "7"),
-            ("", "9", "9"),
-            ("7", "0", "0"),
-            ("7", "", "2"),
-        ],
+        ("target", "reason"),
+        [("unassigned", "was moved there"), ("43", "is the sheet of 41"), ("34", "rename it")],
     )
-    def test_a_value_that_we_never_wrote_stays(self, grade, source, before, after, expected):
-        export(before, "", "")
+    def test_a_file_that_is_moved_away_stops_counting(self, grade, target, reason):
         grade("in")
-        export(after, "", "")
-        for _ in range(2):
-            attention = grade(source).partition("Needs your attention")[2]
-            assert (f"41 Ada Lund has {after}, but earned 2" in attention) == (expected != "2")
-            assert (points()[0], column("grades5.csv", "points")[0]) == (expected, "2")
+        move(stored()[0], target)
+        assert reason in grade("in")
+        assert points() == ["", "", ""]
 
-    def test_our_own_zero_gives_way_in_every_later_export(self, grade):
+    def test_an_edited_file_is_not_overwritten_and_counts_as_it_is(self, grade):
         grade("in")
-        export("2", "0", "0")
-        assert "Nothing needs your attention" in grade("late")
-        for source in ("late", "in"):
-            assert "for 42 Ben Roy. If you set them by hand" in grade(source)
-            assert points() == ["2", "1", "0"]
+        stored()[0].write_bytes(notebook_json("41", "# worth 1"))
+        grade("in")
+        assert (points()[0], len(stored())) == ("1", 1)
 
-    @pytest.mark.parametrize("source", ["mail", "mail/x.ipynb", "."])
-    def test_an_override_may_name_the_folder_that_was_given(self, grade, source):
-        write_files(Path("mail"), {"x.ipynb": notebook_json("43", "# worth 2")})
-        shutil.rmtree("in")
-        override("41,5,,,mail/x.ipynb,Sent by email")
-        grade(source)
+    def test_two_copies_merge(self, grade):
+        grade("in")
+        Path("hand-ins").rename("other")
+        hand_in("late", "41", "worth 1")
         grade("late")
-        assert points()[:2] == ["2", "1"]
+        shutil.copytree("other", "hand-ins", dirs_exist_ok=True)
+        assert "unknown which is the last" in grade("hand-ins")
+        assert (points(), len(stored())) == (["", "1", ""], 3)
 
-    def test_a_student_without_a_notebook_keeps_the_gradebooks_points(self, grade):
-        export("", "", "6")
-        assert "43 Cy Kay has 6" in grade("in")
-        assert (points(), column("grades5.csv", "points")) == (["2", "0", "6"], ["2", "0", ""])
-        assert not page("43").exists()
+    def test_an_unassigned_file_is_matched_once_its_student_is_listed(self, grade):
+        hand_in("in", "44", "worth 1")
+        assert "no student '44'" in grade("in")
+        export(names=NAMES | {"44": "Di Fox"})
+        assert "Nothing needs your attention" in grade("hand-ins")
+        assert points() == ["2", "", "", "1"]
+
+    def test_a_second_run_waits(self, capsys):
+        words = ["grade", "in", "--students", "class.csv"]
+        other = threading.Thread(target=main, args=(words, judge_all))
+        with HandIns(Path()).locked(pytest.fail):
+            other.start()
+            output = ""
+            while "Waiting for another run" not in output and other.is_alive():
+                other.join(0.01)
+                output += capsys.readouterr().out
+            assert (other.is_alive(), stored()) == (True, [])
+        other.join()
+        assert len(stored()) == 1
 
     def test_where_the_files_lie_and_the_results_go_makes_no_difference(self, grade, folder, runs):
         grade("in")
         grade("late", "--out", "results-late/grades.csv", "--gradebook", "results-late/import.csv")
-        assert column("results-late/import.csv", "Sheet 5") == ["2", "1", "0"]
+        assert column("results-late/import.csv", "Sheet 5") == ["2", "1", ""]
         Path("all").mkdir()
         Path("in").rename("all/in")
         shutil.rmtree("late")
@@ -205,117 +238,13 @@ class TestLateRun:
                 output = grade(source, "--sheet", "5")
                 assert "Nothing needs your attention" in output
                 assert "versions" not in output
-                assert points() == ["2", "1", "0"]
+                assert (points(), len(stored())) == (["2", "1", ""], 2)
         assert [len(tasks) for tasks in runs] == [1, 1]
 
-    def test_a_notebook_that_a_time_limit_stopped_runs_again_when_it_is_given(
-        self, grade, monkeypatch
-    ):
-        with monkeypatch.context() as slow:
-            unlucky = lambda task: replace(judge(task), marks=(), is_repeatable=False)  # noqa: E731
-            slow.setattr(command_grade, "grade", lambda tasks, **_: map(unlucky, tasks))
-            grade("in")
-        for source, expected in (("late", "0"), ("in", "2")):
-            grade(source)
-            assert points()[0] == expected
-
-    def test_last_years_hand_in_is_held_whatever_last_years_overrides_say(self, grade):
-        override("41,5,,9,,Oral exam")
-        grade("in")
-        export(names={"41": "LUND Áda", "42": "Ben Roy"})
-        assert "Nothing needs your attention" in grade("late")
-        export(names={"41": "Di Fox", "42": "Ben Roy"})
-        for source in ("late", "in"):
-            assert "it is from 41 Ada Lund, but 41 is now Di Fox" in grade(source)
-            assert points() == ["", "1"]
-            assert "<section><header>" not in page("41").read_text("utf-8")
-        override("41,5,,,sheet-5-41.ipynb,A new name")
-        grade("late")
-        assert points() == ["2", "1"]
-
-    def test_an_earlier_hold_stays_open_until_an_override_decides(self, grade):
-        hand_in("in", "41", "worth 2, unclear")
-        grade("in")
-        assert "41 Ada Lund has no grade yet" in grade("late")
-        assert points() == ["", "1", "0"]
-        override("41,5,2,1,,Right idea")
-        for _ in range(2):
-            assert "Nothing needs your attention" in grade("late")
-            assert points() == ["3", "1", "0"]
-            assert not re.search("Needs review|provisional", page("41").read_text("utf-8"))
-        override()
-        grade("late")
-        assert points() == ["", "1", "0"]
-
-    def test_nobody_gets_a_zero_while_an_earlier_file_is_unassigned(self, grade):
-        write_files(Path("in"), {"x.ipynb": b"damaged"})
-        grade("in")
-        assert "x.ipynb was not matched" in grade("late")
-        assert points() == ["2", "1", ""]
-        override("nobody,5,,,x.ipynb,Mine")
-        assert "Nothing needs your attention" in grade("late")
-        assert points() == ["2", "1", "0"]
-        override("nobody,5,,,typo.ipynb,Mine")
-        assert "have no file typo.ipynb" in grade("late", code=2)
-
-    def test_the_hold_for_an_unreadable_file_lasts(self, grade):
-        grade("in")
-        write_files(Path("bad"), {f"{name}/x.ipynb": b"?" for name in ("Ada Lund", "Cy Kay")})
-        shutil.copytree("late", "bad", dirs_exist_ok=True)
-        assert "41 Ada Lund has no grade yet" in grade("bad")
-        assert "43 Cy Kay has no grade yet" in grade("in")
-        assert points() == ["", "1", ""]
-        override("nobody,5,,,Ada Lund/x.ipynb,A failed upload")
-        grade("in")
-        assert points() == ["2", "1", ""]
-
-    def test_a_corrected_override_takes_the_points_back(self, grade):
-        override("42,5,,7,,Oral exam")
-        grade("in")
-        override("43,5,,7,,Oral exam")
-        grade(shutil.copytree("in", "download (1)"))
-        assert points() == ["2", "0", "7"]
-        override("nobody,5,,,sheet-5-41.ipynb,My own test")
-        grade("late")
-        assert points() == ["0", "1", "0"]
-
-    def test_the_table_keeps_other_sheets_and_students_without_a_class_list(self):
-        hand_in("in", "41", "worth 3", sheet="6")
-        override("41,5,,9,,Oral exam")
-        for source in ("in", "late"):
-            assert main(["grade", source, "--out", "all.csv"]) == 0
-        assert column("all.csv", "points") == ["9", "1", "3"]
-
-    def test_versions_of_unknown_order_are_held_until_one_is_left_out(self, grade, monkeypatch):
-        with monkeypatch.context() as earlier:
-            earlier.setattr(time, "strftime", lambda _: "2001-02-03 04:05:06")
-            grade("in")
-        hand_in("in", "41", "worth 1")
-        output = grade("in")
-        assert "unknown which is the last" in output
-        assert points()[0] == ""
-        override("nobody,5,,,sheet-5-41.ipynb,Which one?")
-        assert "2 files are called sheet-5-41.ipynb" in grade("in", code=2)
-        override(*re.findall("nobody,5.*An earlier version", output))
-        assert "Nothing needs your attention" in grade("late")
-        assert points()[0] == "1"
-
-    @pytest.mark.parametrize("order", ["aba", "bab", "ba"])
-    def test_the_platforms_last_upload_counts_in_any_order_of_runs(self, grade, order):
-        uploads = {"a": "lundada_41_700_sheet.ipynb", "b": "lundada_41_800_sheet-1.ipynb"}
-        for worth, name in zip("21", uploads.values(), strict=True):
-            Path(name).write_bytes(notebook_json("41", f"# worth {worth}"))
-        for each in order:
-            grade(uploads[each])
-        assert points()[0] == "1"
-
-    def test_an_exact_copy_beside_its_original_is_held_until_it_is_left_out(self, grade):
+    def test_an_exact_copy_beside_its_original_is_one_file(self, grade):
         shutil.copy("in/sheet-5-41.ipynb", "in/homework.ipynb")
-        for source in ("in", "in/sheet-5-41.ipynb"):
-            assert "could be a classmate's copy" in grade(source)
-        override("nobody,5,,,homework.ipynb,Twice")
-        grade("in")
-        assert points() == ["2", "0", "0"]
+        assert "Nothing needs your attention" in grade("in")
+        assert (points()[0], len(stored())) == ("2", 1)
 
     def test_a_copy_of_a_stored_file_from_another_sender_is_held(self, grade):
         grade("in")
@@ -324,16 +253,27 @@ class TestLateRun:
         assert "is the sheet of 41 Ada Lund" in grade("late")
         assert points() == ["2", "1", ""]
 
-    def test_overrides_are_not_dropped_because_their_file_is_elsewhere(self, grade):
-        override("41,5,,9,,Oral exam")
-        grade("in")
-        Path("overrides.csv").unlink()
-        before = everything()
-        assert "--overrides" in grade("in", code=2)
-        assert everything() == before
-        override()
-        grade("in")
-        assert points()[0] == "2"
+    def test_a_stored_file_keeps_its_encoding(self, grade, runs):
+        notebook = notebook_json("41", "# worth 2, WORD").replace(b"WORD", "Łódź".encode("cp1250"))
+        write_files(Path("in"), {"sheet-5-41.ipynb": notebook})
+        for encoding, word in (("cp1252", "£ódŸ"), ("cp1250", "Łódź")):
+            grade("in", "--encoding", encoding)
+            shutil.rmtree("hand-ins/.cache")
+            grade("hand-ins")
+            assert runs[-1][0].work.cells == (f"# worth 2, {word}",)
+
+    def test_a_stored_file_with_solutions_stays_held(self, grade):
+        notebook = json.loads(notebook_json("41", "# worth 2"))
+        notebook["metadata"]["redislab"]["edition_for"] = "instructor"
+        write_files(Path("in"), {"sheet-5-41.ipynb": json.dumps(notebook).encode()})
+        for source in ("in", "hand-ins"):
+            assert "is the instructor's edition" in attention(grade(source))
+
+    def test_a_folder_that_was_called_hand_ins_already_is_graded(self, grade):
+        Path("in").rename("hand-ins")
+        for _ in range(2):
+            assert "0 files not graded" in grade("hand-ins")
+            assert points() == ["2", "", ""]
 
     def test_the_folder_of_blank_sheets_is_not_graded(self, grade):
         assert main(["make", "5", "--students", "class.csv", "--out", "sheets"]) == 0
@@ -341,32 +281,232 @@ class TestLateRun:
         shutil.copy("in/sheet-5-41.ipynb", "sheets")
         assert "Nothing needs your attention" in grade("sheets")
 
+    @pytest.mark.parametrize(
+        ("pattern", "content", "reason"),
+        [
+            ("*/*/*.about", "{", "damaged"),
+            ("*/*/*.about", json.dumps({"format": 2}), "later release"),
+            (".cache/*", "[]", ""),
+        ],
+    )
+    def test_a_damaged_file_of_ours_is_refused_unless_it_is_cached(
+        self, grade, pattern, content, reason
+    ):
+        grade("in")
+        (file,) = Path("hand-ins").glob(pattern)
+        file.write_text(content, "utf-8")
+        assert reason in grade("in", code=2 if reason else 0)
+        assert points() == ["2", "", ""]
+
+    def test_a_table_has_the_sheets_that_were_named(self, capsys):
+        hand_in("in", "41", "worth 3", sheet="6")
+        for source, code in (("late", 0), ("in", 0), ("late", 2), ("hand-ins", 0)):
+            assert main(["grade", source, "--out", "all.csv"], judge_all) == code
+        assert "all.csv is the table of sheets 5,6" in capsys.readouterr().err
+        assert column("all.csv", "points") == ["2", "1", "3"]
+
+
+@pytest.mark.usefixtures("_hand_ins")
+class TestClassList:
+    def test_a_student_without_a_notebook_keeps_the_gradebooks_points(self, grade):
+        export("", "", "6")
+        assert "43 Cy Kay has 6" in grade("in", "--missing-zero", "--replace-grades")
+        assert (points(), column("grades5.csv", "points")) == (["2", "0", "6"], ["2", "0", ""])
+        assert (page("42").exists(), page("43").exists()) == (True, False)
+
+    def test_nobody_gets_a_zero_while_a_file_is_unassigned(self, grade):
+        write_files(Path("in"), {"scan.pdf": b"%PDF"})
+        grade("in")
+        assert "scan" in attention(grade("late", "--missing-zero"))
+        assert points() == ["2", "1", ""]
+        (about,) = Path("hand-ins/sheet-5/unassigned").iterdir()
+        about.unlink()
+        assert "Nothing needs your attention" in grade("late", "--missing-zero")
+        assert points() == ["2", "1", "0"]
+
+    @pytest.mark.parametrize("path", ["Ada Lund/x.ipynb", moodle_path("Ada Lund", 7)])
+    def test_a_changed_surname_needs_nothing(self, grade, path):
+        write_files(Path("mail"), {path: notebook_json("41", "# worth 2")})
+        grade("mail")
+        export(names={"41": "Ada Berg"})
+        assert not attention(grade("mail"))
+        assert points() == ["2"]
+
+    def test_a_surname_that_only_the_platform_has_changed_is_a_remark(self, grade):
+        write_files(Path("mail"), {moodle_path("Ada Berg", 7): notebook_json("41", "# worth 2")})
+        output = grade("mail")
+        assert ("another name, Ada Berg" in output, attention(output)) == (True, "")
+        assert points()[0] == "2"
+
+    def test_last_years_hand_in_is_held_whatever_last_years_overrides_say(self, grade):
+        override("41,5,,9,,Oral exam")
+        grade("in")
+        export(names={"41": "LUND Áda", "42": "Ben Roy"})
+        assert "Nothing needs your attention" in grade("late")
+        export(names={"41": "Di Fox", "42": "Ben Roy"})
+        for source in ("late", "in"):
+            assert "41 is now Di Fox" in grade(source)
+            assert points() == ["", "1"]
+            assert "<section><header>" not in page("41").read_text("utf-8")
+        stored("41*")[0].parent.rename("hand-ins/sheet-5/41 Di Fox")
+        grade("late")
+        assert points() == ["9", "1"]
+
     def test_a_student_who_has_left_stops_nothing(self, grade):
         override("41,5,,9,,Oral exam", "41,6,,9,,Another sheet")
         grade("in")
         export(names={"42": "Ben Roy", "43": "Cy Kay"})
-        output = grade("late")
+        output = grade("late", "--missing-zero")
         assert "41 Ada Lund is no longer in the class list" in output
         assert re.findall(r"Row (\d) of overrides.csv wasn't used", output) == ["2"]
         assert points() == column("grades5.csv", "points") == ["1", "0"]
 
-    def test_a_student_whose_id_has_changed_gets_no_zero(self, grade):
+    @pytest.mark.parametrize("by_row", [False, True])
+    def test_a_changed_id_keeps_its_numbers(self, grade, runs, by_row):
         grade("in")
         export(names={"49": "Ada Lund", "42": "Ben Roy"})
-        grade("late")
+        grade("late", "--missing-zero")
         assert points() == ["", "1"]
+        if by_row:
+            override("49,5,,,sheet-5-41.ipynb,A new ID")
+        else:
+            stored("41*")[0].parent.rename("hand-ins/sheet-5/49 Ada Lund")
+        assert "Nothing needs your attention" in grade("in")
+        assert (points(), runs[-1][0].seed) == (["2", "1"], seed_of(COURSE_KEY, "5", "41"))
+
+
+@pytest.mark.usefixtures("_hand_ins")
+class TestOverrides:
+    @pytest.mark.parametrize("source", ["mail", "mail/x.ipynb", "."])
+    def test_an_override_may_name_the_folder_that_was_given(self, grade, source):
+        write_files(Path("mail"), {"x.ipynb": notebook_json("43", "# worth 2")})
+        shutil.rmtree("in")
+        override("41,5,,,mail/x.ipynb,Sent by email")
+        grade(source)
+        grade("late")
+        assert points()[:2] == ["2", "1"]
+
+    def test_an_earlier_hold_stays_open_until_an_override_decides(self, grade):
+        hand_in("in", "41", "worth 2, unclear")
+        grade("in")
+        output = grade("late")
+        assert points() == ["", "1", ""]
+        assert offered(output, "1") == [f"41,5,2,1,{stored('41*')[0]},REASON"]
+        override(*offered(output, "1"))
+        for _ in range(2):
+            assert "Nothing needs your attention" in grade("late")
+            assert points() == ["3", "1", ""]
+            assert not re.search("Needs review|provisional", page("41").read_text("utf-8"))
+        override()
+        grade("late")
+        assert points() == ["", "1", ""]
+
+    def test_the_row_for_a_damaged_file_does_not_hide_a_good_one(self, grade):
+        write_files(Path("bad"), {"Ada Lund/x.ipynb": b"{"})
+        override(*offered(grade("bad", "--sheet", "5")))
+        assert "Nothing needs your attention" in grade("late")
+        assert points()[0] == "0"
+        output = grade("in")
+        assert ("Row 2 of overrides.csv wasn't used" in output, points()[0]) == (True, "")
+        override(*offered(output))
+        assert "Nothing needs your attention" in grade("in")
+        assert points()[0] == "2"
+
+    @pytest.mark.parametrize(
+        ("row", "expected", "warning"),
+        [
+            ("41,5,,0,,Damaged", "0", "lowers the 2 points"),
+            ("41,5,1,1,,Guessed", "1", "lowers the 2 points"),
+            ("nobody,5,,,sheet-5-41.ipynb,A test", "", "leaves out hand-ins/"),
+            ("41,5,,0,gone.ipynb,Damaged", "2", "have no file gone.ipynb"),
+            ("41,5,,0,FILE,Copied", "0", ""),
+            ("nobody,5,,,FILE,A test", "", ""),
+            ("41,5,,9,,Oral exam", "9", ""),
+            ("41,5,,-1,,Late", "1", ""),
+        ],
+    )
+    def test_a_row_that_may_hide_a_file_is_listed(self, grade, row, expected, warning):
+        grade("in")
+        override(row.replace("FILE", stored()[0].name))
+        listed = attention(grade("in"))
+        assert (points()[0], bool(listed), warning in listed) == (expected, bool(warning), True)
+
+    def test_a_corrected_override_takes_the_points_back(self, grade):
+        override("42,5,,7,,Oral exam")
+        grade("in")
+        override("43,5,,7,,Oral exam")
+        grade(shutil.copytree("in", "download (1)"))
+        assert points() == ["2", "", "7"]
+
+    def test_the_overrides_beside_the_key_count_from_another_folder(self, grade):
+        override("41,5,,9,,Oral exam")
+        shutil.copy("class.csv", "late")
+        with chdir("late"):
+            grade("../in", "--key", "../course.key")
+            assert points()[0] == "9"
+
+
+class TestVersions:
+    def test_versions_of_unknown_order_are_held_until_one_is_left_out(self, grade):
+        for code in ("worth 2", "worth 1"):
+            hand_in("in", "41", code)
+            output = grade("in")
+        assert ("unknown which is the last" in output, points()[0]) == (True, "")
+        assert sorted(output.count(file.name) for file in stored()) == [1, 2]
+        override("nobody,5,,,sheet-5-41.ipynb,Which one?")
+        assert "2 files are called sheet-5-41.ipynb" in grade("in", code=2)
+        override("41,5,,2,,Whichever")
+        assert "sets the points in place of" in attention(grade("in"))
+        override(*offered(output))
+        assert "Nothing needs your attention" in grade("in")
+        assert points()[0] == "1"
+
+    @pytest.mark.parametrize("order", ["aba", "bab", "ba", "cab"])
+    def test_the_last_upload_to_canvas_counts_in_any_order_of_runs(self, grade, order):
+        uploads = {"a": "700_sheet-5-41", "b": "800_sheet-5-41-1", "c": "900_sheet-5-41-2"}
+        for each in order:
+            file = Path(f"lundada_41_{uploads[each]}.ipynb")
+            file.write_bytes(notebook_json("41", f"# worth {1 if each == 'b' else 2}"))
+            grade(str(file))
+        assert points()[0] == ("2" if "c" in order else "1")
+
+    @pytest.mark.parametrize(
+        ("downloads", "expected"),
+        [
+            ("a1 b2", "1"),
+            ("b2 a1", "1"),
+            ("a1 a2 b2", "1"),
+            ("a1 b2 a2", "1"),
+            ("a1 b2 a3", "2"),
+            ("a1 b1", ""),
+            ("a1 b2 a3 b3", ""),
+        ],
+    )
+    def test_the_last_upload_to_moodle_counts(self, grade, downloads, expected):
+        """A download such as b2 has version b, and comes with the worksheet of day 2."""
+        for version, day in downloads.split():
+            Path("class.csv").write_text(
+                "Identifier,Full name,ID number,Grade,Maximum Grade,Last modified (submission),"
+                f'Last modified (grade)\nParticipant 7,Ada Lund,41,,15,"{day} May 2026, 9:30 AM",-',
+                "utf-8",
+            )
+            notebook = notebook_json("41", f"# worth {1 if version == 'b' else 2}")
+            write_files(Path(), {"all.zip": {moodle_path("Ada Lund", 7): notebook}})
+            grade("all.zip")
+        export()  # the times don't depend on today's class list
+        grade("hand-ins")
+        assert points()[0] == expected
 
 
 @pytest.mark.parametrize("file", ["grades5.csv", "grades5-questions.csv", "import5.csv", page(41)])
-@pytest.mark.usefixtures("runs")
 def test_an_edited_file_is_replaced_only_with_force(grade, file):
     hand_in("in", "41", "worth 2")
     grade("in")
     Path(file).write_bytes(Path(file).read_bytes() + b"my note")
     override("41,5,,9,,Oral exam")
     before = everything()
-    assert "--force" in grade("in", code=2)
-    assert all(STORE_FOLDER in x.parts for x, _ in everything().items() ^ before.items())
+    assert "was edited" in grade("in", code=2)
+    assert everything() == before
     grade("in", "--force")
     assert b"my note" not in Path(file).read_bytes()
 
@@ -375,36 +515,17 @@ def test_another_sheets_table_is_not_replaced(grade, runs):
     hand_in("in", "41", "worth 2")
     hand_in("next", "41", "worth 2", sheet="6")
     grade("in")
-    assert "--force" in grade("next", code=2)
+    assert "grades5.csv is sheet 5's table" in grade("next", code=2)
     assert len(runs) == 1
 
 
-@pytest.mark.usefixtures("runs")
 def test_own_files_are_private_and_no_hand_ins(grade):
     hand_in(".", "41", "worth 2")
     before = everything()
     assert all("0 files not graded" in grade(".") for _ in range(2))
     written = {path for path in everything().keys() - before if path.name != ".gitignore"}
     assert {path.stat().st_mode & 0o777 for path in written} == {0o600}
-
-
-@pytest.mark.parametrize(
-    ("pattern", "content", "reason"),
-    [
-        ("sheet-5.json", "{", "damaged"),
-        ("sheet-5.json", json.dumps({"format": 2}), "later release"),
-        ("notebooks/*", "", "damaged"),
-        ("marks/*", "[]", ""),
-    ],
-)
-@pytest.mark.usefixtures("runs")
-def test_a_damaged_store_is_refused_unless_it_is_only_the_cache(grade, pattern, content, reason):
-    hand_in("in", "41", "worth 2")
-    grade("in")
-    (file,) = Path(STORE_FOLDER).glob(f"*/{pattern}")
-    file.write_text(content, "utf-8")
-    assert reason in grade("in", code=2 if reason else 0)
-    assert points() == ["2", "0", "0"]
+    assert {x.stat().st_mode & 0o777 for x in Path("hand-ins").glob("**/")} == {0o700}
 
 
 @pytest.mark.parametrize("package", ["lupa", "greenlet"])

@@ -116,10 +116,10 @@ def test_a_ledger_of_the_first_format_gains_an_encoding_and_loses_nothing(tmp_pa
     before = json.loads(ledger.read_bytes())
     assert (before["format"], outputs.recorded_encoding(key)) == (1, None)
 
-    outputs.record_encoding(key, "gbk", {"王芳"})
+    outputs.record_encoding(key, "gbk")
     after = json.loads(ledger.read_bytes())
     assert after == before | {"format": 2, "encodings": after["encodings"]}
-    assert (outputs.recorded_encoding(key).name, outputs.handed_out_edition(key, "5")) == ("gbk", 1)
+    assert (outputs.recorded_encoding(key), outputs.handed_out_edition(key, "5")) == ("gbk", 1)
 
     ledger.write_text(json.dumps(after | {"format": 3}), encoding="utf-8")
     with pytest.raises(ValueError, match="from a later release"):

@@ -135,6 +135,7 @@ def test_our_gitignore_covers_the_files_that_an_earlier_release_left(clone):
         *("course.key", "class.csv", "overrides.csv", "download.zip", "solutions.ipynb"),
         *("grades.csv", "grades-questions.csv", "import.csv", "feedback/sheet-3-43.html"),
         *("sheets/sheet-3-43.ipynb", "sheet-3-43.pdf", "submitted/43/sheet-3/sentinel.ipynb"),
+        *("hand-ins/sheet-3/43 Bo/x.ipynb", "overrides.xlsx", "week-5-words.xlsx"),
     )
     write_files(clone, {f"{folder}/{name}": b"" for folder in (".", CHAPTER) for name in names})
     assert added(clone) == {".gitignore"}

@@ -5,18 +5,19 @@ import io
 from pathlib import Path
 
 from redislab.sheets.catalog import SHEETS
-from redislab.sheets.cli.report import Outcome, summary
+from redislab.sheets.cli.report import summary
 from redislab.sheets.grader.feedback import page
 from redislab.sheets.grader.grades import (
     as_text,
     by_question,
     question_table,
-    safe_filename,
     table,
 )
 from redislab.sheets.grader.marks import Grade, Mark, Note
+from redislab.sheets.grader.outcome import Outcome
 from redislab.sheets.grader.results import finalize_grades, versions_of
 from redislab.sheets.roster.classlist import Student
+from redislab.sheets.submissions.file_names import safe_filename
 from redislab.sheets.submissions.overrides import Overrides
 from redislab.sheets.submissions.records import Flag, SubmissionBatch, Task
 from redislab.sheets.submissions.submission import Submission
@@ -46,8 +47,8 @@ def test_held_grade_is_not_exported_as_zero_and_remarks_stay_private():
     copier = Grade(Student("1"), "1", 3, marks).held_for("copied from Ada")
     unreadable = Grade(Student("2"), "1", 3).held_for("damaged")
     assert table([copier, unreadable]).splitlines()[1:] == [
-        "1,,1,2,3,2,NEEDS REVIEW: copied from Ada",
-        "2,,1,,3,,NEEDS REVIEW: damaged",
+        "1,,1,2,3,2,,NEEDS REVIEW: copied from Ada",
+        "2,,1,,3,,,NEEDS REVIEW: damaged",
     ]
     assert table([copier], plain=True).splitlines()[1].startswith("1,,1,,3,,")
     assert "Ada" not in page(copier)
@@ -82,6 +83,7 @@ def small_class(overrides=None):
     marks = tuple(Mark(each.name, 1, each.points, "x") for each in SHEETS["5"].questions(2))
     for name, own in notes.items():
         work = Submission(Path(name), (), sheet="5", edition=2, student=name, seed="")
+        batch.students.append(Student(name))
         batch.tasks.append(Task(work, Student(name), "", name=name))
         graded.append(Grade(Student(name), "5", sum(x.possible for x in marks), marks, name, own))
     batch.flags += [
@@ -121,6 +123,6 @@ def test_decisions_come_before_remarks_with_one_item_on_each_line():
     assert "another edition" in remarks
     assert "another edition" not in needed
     assert "bo has no grade yet:\n      Question 2 (joined): Unclear.\n" in needed
-    assert "bo,5,2,POINTS,,REASON" in needed
+    assert "bo,5,2,POINTS,bo,REASON" in needed
     formula = Grade(Student("1"), "5", 15, remarks=(Note("=x.ipynb is late"), Note("too")))
     assert table([formula]).endswith('"=""=x.ipynb is late too"""\r\n')

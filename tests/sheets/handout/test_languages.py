@@ -20,6 +20,7 @@ from redislab.sheets.catalog import SHEETS
 from redislab.sheets.cli.command import main
 from redislab.sheets.grader import feedback, grading
 from redislab.sheets.grader.marks import Grade, Mark, Note
+from redislab.sheets.grader.overriding import set_points
 from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.parsing.forms import Choice, Number
 from redislab.sheets.roster.classlist import Student
@@ -229,7 +230,7 @@ def test_override_is_explained_to_both_readers(tmp_path):
     path = tmp_path / "overrides.csv"
     path.write_text("student,sheet,question,points,reason\n4711,7,1,2,Oral\n", encoding="utf-8")
     grade = Grade(ANN, "7", 2, (Mark("burst", 0, 2),), language="zh")
-    grade = Overrides(path).apply(grade, SHEETS["7"].points())
+    grade = set_points(grade, Overrides(path).rows, SHEETS["7"].points())
     assert [x.text for x in grade.notes] == [
         "The instructor set the points for question 1 to 2 (was 0): Oral"
     ]
@@ -274,7 +275,7 @@ def test_one_grader_serves_a_class_that_mixes_languages(tmp_path, monkeypatch, c
     for language in ("en", "zh"):
         notebook = notebooks.for_student(SHEETS["1"], anns_sheet("1", language))
         hand_in(tmp_path, notebook, **answers)
-        shutil.rmtree("course-store", ignore_errors=True)  # or the first would be another version
+        shutil.rmtree("hand-ins", ignore_errors=True)  # or the first would be another version
         options = ["--key", COURSE_KEY, "--out", "grades.csv", "--jobs", "1"]
         assert main(["grade", "sheet.ipynb", *options]) == 0
         results[language] = capsys.readouterr().out, (tmp_path / "grades.csv").read_bytes()

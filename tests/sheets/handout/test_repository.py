@@ -6,7 +6,7 @@ import pytest
 
 from redislab.i18n import UNTRANSLATED_MARK, languages
 from redislab.sheets.catalog import SHEETS
-from redislab.sheets.handout import notebooks
+from redislab.sheets.handout import notebooks, repository
 from redislab.sheets.handout.repository import public_url, repository_url
 
 ADDRESS = "https://git.example.org/me/course"
@@ -81,7 +81,7 @@ def test_the_configuration_comes_before_the_remote(tmp_path, configured, remote,
 @pytest.mark.parametrize("entry", SHEETS.values(), ids=lambda each: each.name)
 def test_a_sheet_says_how_to_install_with_and_without_an_address(monkeypatch, entry, language):
     def instructions(address):
-        monkeypatch.setattr(notebooks, "repository_url", lambda: address)
+        monkeypatch.setattr(repository, "repository_url", lambda: address)
         cell = notebooks.source(entry, language=language)["cells"][1]
         return notebooks.fill_in_repository(notebooks.text_of(cell), language)
 

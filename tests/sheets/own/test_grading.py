@@ -239,7 +239,7 @@ def test_sheet_goes_from_notebook_to_gradebook(run):
         (failed,) = csv.DictReader(table)
     assert (failed["name"], failed["question"], failed["test"]) == ("Ben Roy", "3", "near")
     assert "NotImplementedError" in failed["message"]
-    assert gradebook() == ["lee-101", "0", ""]
+    assert gradebook() == ["lee-101", "", ""]
     assert "? of 2 points" in Path("feedback/sheet-lee-101-102.html").read_text("utf-8")
 
     write([x | {"source": x["source"].replace("random('half')", "random('b')")} for x in cells])
@@ -250,6 +250,6 @@ def test_sheet_goes_from_notebook_to_gradebook(run):
     rows = "student,sheet,question,points,reason\n102,Lee 101,question1,2.5,Good\n101,3,,1,Oral\n"
     Path("overrides.csv").write_text(rows, "utf-8")
     run(f"{grade} --accept-changes")
-    assert gradebook() == ["lee-101", "0", "7.5"]
+    assert gradebook() == ["lee-101", "", "7.5"]
     # The course's overrides have rows of this sheet when another one is graded.
     assert "bad rows" not in run("grade in --students class.csv", 1)

@@ -108,7 +108,7 @@ def test_names_without_the_utf8_flag_are_matched_to_students(tmp_path, name, enc
     assert (grades["1"].points, grades["1"].file) == (2, moodle_path(name, 1))
 
 
-def test_every_file_is_reported_and_nothing_extracted_remains(tmp_path, monkeypatch):
+def test_every_file_but_litter_is_reported_and_nothing_extracted_remains(tmp_path, monkeypatch):
     scratch = tmp_path / "scratch"
     scratch.mkdir()
     monkeypatch.setattr(tempfile, "tempdir", str(scratch))
@@ -122,7 +122,6 @@ def test_every_file_is_reported_and_nothing_extracted_remains(tmp_path, monkeypa
     assert {each.name: bool(each.work) for each in collect(tmp_path / "in")} == {
         "n.pdf": False,
         "renamed.ipynb/x.ipynb": True,
-        "z.zip/__MACOSX": False,
         "z.zip/a/b.ipynb": True,
         "z.zip/up.ipynb": True,
     }

@@ -3,10 +3,10 @@
 import pytest
 
 from redislab.sheets.course.outputs import LEDGER_FILE
-from redislab.sheets.grader.grades import safe_filename
 from redislab.sheets.parsing.forms import Number
 from redislab.sheets.parsing.readings import other_readings
 from redislab.sheets.roster.classlist import Student
+from redislab.sheets.submissions.file_names import safe_filename
 from tests.sheets.grader.test_no_silent_zero import graded, typed
 from tests.sheets.sample_submissions import (
     gradebook,

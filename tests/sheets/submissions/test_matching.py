@@ -208,7 +208,8 @@ def test_a_damaged_version_holds_the_grade_unless_it_was_replaced(tmp_path, dama
 
 
 def test_too_many_versions_are_held(tmp_path):
-    write_files(tmp_path, {f"{n}.ipynb": notebook_json("4711") for n in range(VERSIONS_MAX + 1)})
+    versions = {f"{n}.ipynb": notebook_json("4711", f"# {n}") for n in range(VERSIONS_MAX + 1)}
+    write_files(tmp_path, versions)
     batch, grades = match_and_grade(tmp_path, [STUDENT_ADA])
     assert (len(batch.strays), gradebook(grades)) == (VERSIONS_MAX + 1, {"4711": None})
 

@@ -8,8 +8,9 @@ from redislab.sheets import Sheet
 from redislab.sheets.grader.marks import Grade, Mark, Note
 from redislab.sheets.grader.results import finalize_grades, versions_of
 from redislab.sheets.roster.classlist import Student
-from redislab.sheets.submissions.overrides import COLUMNS, Overrides
-from redislab.sheets.submissions.tables import TableError
+from redislab.sheets.roster.table import TableError
+from redislab.sheets.submissions.override_file import COLUMNS
+from redislab.sheets.submissions.overrides import Overrides
 from tests.sheets.sample_submissions import (
     gradebook,
     match_and_grade,
@@ -76,7 +77,6 @@ def test_overrides_decide_grades(tmp_path, rows, expected):
         ("42,5,1,9,,Why", "9 points exceed"),
         ("42,5,77,1,,Why", "there is no question '77'"),
         ("41,5,remapped,2,,Why", "row 2 already sets these points"),
-        ("42,5,,,y.ipynb,Why", "the hand-ins of sheet 5 have no file y.ipynb"),
         ("42,5,,,x.ipynb,Why", "3 files are called x.ipynb"),
     ],
 )
@@ -86,13 +86,13 @@ def test_bad_override_row_is_reported_with_its_number(tmp_path, row, problem):
         batch = match_submissions(
             write_files(tmp_path / "in", SUBMITTED_FILES), COURSE_KEY, ROSTER, overrides=overrides
         )
-        overrides.check(batch, ROSTER)
+        overrides.check(batch)
 
     with pytest.raises(TableError, match=f"bad rows:\n  row 4: {problem}"):
         load_and_check_overrides()
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("separator", [";", "\t"])
 def test_overrides_are_read_in_spreadsheet_encodings_and_separators(tmp_path, encoding, separator):
     text = 'Reason;Points;Sheet;Student\r\nMündlich;7,5;Sheet 5;"=""0041"""\r\n'
@@ -117,7 +117,7 @@ def test_each_note_says_what_the_points_were_just_before(tmp_path):
 def test_a_misspelled_heading_is_refused(tmp_path):
     path = tmp_path / "o.csv"
     path.write_text("student,sheet,qestion,points,reason\n42,5,1,2,Why\n", encoding="utf-8")
-    with pytest.raises(TableError, match="with the headings"):
+    with pytest.raises(TableError, match='column "question"'):
         Overrides(path, ROSTER)
 
 
@@ -131,10 +131,10 @@ def test_review_flag_holds_the_grade_until_it_is_overridden(tmp_path, rows, held
     )
     marks = (Mark("remapped", 0, 2), Mark("joined", 0, 2))
     note = Note("The grader failed.", "remapped", is_doubt=True)
-    possible = finalize_grades(replace(batch, tasks=[]), [], ROSTER)[0].possible
+    possible = finalize_grades(replace(batch, tasks=[]), [])[0].possible
     graded = Grade(ROSTER[0], "5", possible, marks, "x.ipynb", (note,))
     versions = versions_of(batch, [graded])
-    assert finalize_grades(batch, versions, ROSTER, overrides_of(tmp_path, *rows))[0].held is held
+    assert finalize_grades(batch, versions, overrides_of(tmp_path, *rows))[0].held is held
 
 
 @pytest.mark.parametrize(
@@ -166,16 +166,14 @@ def test_an_override_settles_versions_that_differ(tmp_path, rows, expected):
     ],
 )
 def test_a_hold_on_any_version_outlasts_full_points(tmp_path, held_version, question, rows, held):
-    files = {f"ada_31001_990010{n}_x.ipynb": notebook_json("41") for n in (1, 2)}
+    files = {f"ada_31001_990010{n}_x.ipynb": notebook_json("41", f"# {n}") for n in (1, 2)}
     batch = match_submissions(write_files(tmp_path / "in", files), COURSE_KEY, ROSTER)
     assert [each.replaced for each in batch.tasks] == [True, False]
     marks = tuple(Mark(q.name, q.points, q.points) for q in Sheet("5").questions.values())
     possible = sum(each.possible for each in marks)
     graded = [Grade(ROSTER[0], "5", possible, marks, each.name) for each in batch.tasks]
     graded[held_version] = graded[held_version].held_for("it asks for solutions", question=question)
-    grade = finalize_grades(
-        batch, versions_of(batch, graded), ROSTER, overrides_of(tmp_path, *rows)
-    )[0]
+    grade = finalize_grades(batch, versions_of(batch, graded), overrides_of(tmp_path, *rows))[0]
     assert (grade.held, len(grade.holds), grade.remarks) == (held, held, ())
 
 
