@@ -19,10 +19,9 @@ from redislab.sheets.course import privacy
 from redislab.sheets.course.course_key import key_file, key_files, key_fingerprint, load_key
 from redislab.sheets.course.outputs import blank_handouts, handed_out_edition
 from redislab.sheets.grader import gradebook, upgrade
-from redislab.sheets.grader.cache import MarksCache, from_json
+from redislab.sheets.grader.cache import MarksCache
 from redislab.sheets.grader.marks import Grade
-from redislab.sheets.grader.outcome import Outcome
-from redislab.sheets.grader.results import Version, finalize_grades, versions_of
+from redislab.sheets.grader.results import Outcome, Version, finalize_grades, versions_of
 from redislab.sheets.grader.words import WordsTable, rewritten_answers
 from redislab.sheets.handout import notebooks, stamps
 from redislab.sheets.handout.moodle_zip import MoodleZip, find_moodle_zips
@@ -95,7 +94,7 @@ class _Course:
         self.hand_ins = HandIns(self.home)
         self.files = GradeFiles(options, self.roster, self.key_id, self.own)
         self.inputs = [*key_files(options.key), self.home / upgrade.OLD_STORE]
-        self.inputs += filter(None, [options.students, self.own and self.own.path])
+        self.inputs += filter(None, [options.students, self.own.path if self.own else None])
         self.overrides: Overrides | None = None
 
     def read_tables(self) -> None:
@@ -246,7 +245,7 @@ class _Course:
         done, left = [], {}
         for task in batch.tasks:
             if old_grade := batch.files[task.name].old_grade:
-                done.append(from_json(old_grade, task))
+                done.append(upgrade.grade_of(old_grade, task))
             elif cached := marks.get(task):
                 done.append(cached)
             else:
@@ -270,7 +269,7 @@ class _Course:
             graded = [[words.apply(each) for each in graded[0]]]
         outcomes = []
         for batch, versions in zip(batches, graded, strict=True):
-            outcomes.append(replace(self._settle(batch, versions), words=words and words.path))
+            outcomes.append(self._settle(batch, versions, words.path if words else None))
             for line in (*report.details(outcomes[-1]), ""):
                 print_line(line)
         self.files.write(outcomes)
@@ -284,8 +283,10 @@ class _Course:
         for line in report.summary(outcomes, str(table)):
             print_line(line)
 
-    def _settle(self, batch: SubmissionBatch, versions: list[Version]) -> Outcome:
-        rewritten = self.own and rewritten_answers(self.own, batch.files.values(), versions)
+    def _settle(
+        self, batch: SubmissionBatch, versions: list[Version], words: Path | None
+    ) -> Outcome:
+        rewritten = rewritten_answers(self.own, batch.files.values(), versions) if self.own else {}
         grades = finalize_grades(
             batch, versions, self.overrides, rewritten, missing_zero=self.options.missing_zero
         )
@@ -293,7 +294,7 @@ class _Course:
         for at, grade in enumerate(grades):
             if export and grade.is_missing and grade.student in export.kept:
                 grades[at] = replace(grade, has_points=False)  # they were graded elsewhere
-        return Outcome(batch, grades, export if self.options.gradebook else None)
+        return Outcome(batch, grades, export if self.options.gradebook else None, words)
 
     def _export(self, batch: SubmissionBatch, grades: Sequence[Grade]) -> gradebook.Export | None:
         if self.roster is None:

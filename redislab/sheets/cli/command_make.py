@@ -1,6 +1,7 @@
 """`redislab sheets list`, `make` and `answers`: the commands for handing out exercise sheets."""
 
 import textwrap
+from collections.abc import Callable
 from pathlib import Path
 
 from redislab.i18n import ENGLISH, tr, use_language
@@ -70,13 +71,17 @@ def table_encoding(options: Options) -> str | None:
 
 def remember_encoding(options: Options) -> None:
     """Note `--encoding` beside the course key. Call it once the tables have been accepted."""
+    if options.encoding:
+        _remember(record_encoding, "--encoding", options.key, options.encoding)
+
+
+def _remember(record: Callable[..., None], option: str, *arguments: object) -> None:
     try:
-        if options.encoding:
-            record_encoding(options.key, options.encoding)
+        record(*arguments)
     except OSError as problem:  # the key may be in a read-only folder
         print_line(
-            f"Could not note the encoding beside the key ({problem.strerror}), so add --encoding"
-            f" {options.encoding} next time too."
+            f"Could not note {option} {arguments[-1]} beside the key ({problem.strerror}), so add"
+            " that option when you grade."
         )
 
 
@@ -139,13 +144,7 @@ def make(options: Options) -> int:
         print_line("Chromium is not installed, so there are no PDFs. Print the HTML pages instead.")
     remember_encoding(options)
     if roster is not None or isinstance(chosen, OwnSheet):
-        try:
-            record_edition(options.key, chosen.name, edition)
-        except OSError as problem:  # the key may be in a read-only folder
-            print_line(
-                f"Could not note the edition beside the key ({problem.strerror}), so grade with"
-                f" --edition {edition}."
-            )
+        _remember(record_edition, "--edition", options.key, chosen.name, edition)
     return 0
 
 

@@ -8,7 +8,7 @@ from redislab.sheets.cli.options import Options
 from redislab.sheets.course import privacy
 from redislab.sheets.course.outputs import Outputs
 from redislab.sheets.grader import feedback, grades
-from redislab.sheets.grader.outcome import Outcome
+from redislab.sheets.grader.results import Outcome
 from redislab.sheets.handout.moodle_zip import MoodleZip
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Roster, Student

@@ -12,7 +12,7 @@ from redislab.sheets.grader.grades import (
     notes_for_instructor,
 )
 from redislab.sheets.grader.marks import Grade
-from redislab.sheets.grader.outcome import Outcome
+from redislab.sheets.grader.results import Outcome
 from redislab.sheets.submissions.matching import full_name
 from redislab.sheets.submissions.override_file import COLUMNS
 from redislab.sheets.submissions.overrides import NO_STUDENT
@@ -102,7 +102,9 @@ def _items(outcome: Outcome, label: str) -> Iterator[str]:
     for grade in filter(_undecided, outcome.grades):
         heading = f"{full_name(grade.student)}{label} has no grade yet:"
         yield _with_details(heading, decisions(grade))
-    yield from (f"{name} was not matched to a student." for name in outcome.batch.unmatched)
+    for name in outcome.batch.unmatched:
+        if name in outcome.batch.strays:  # any other is among the reasons above
+            yield f"{name} was not matched to a student."
 
 
 def _remarks(outcome: Outcome, label: str) -> Iterator[str]:
@@ -124,9 +126,10 @@ def _undecided(grade: Grade) -> list[str]:
 
 
 def _example_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
-    batch = outcome.batch
+    batch, versions = outcome.batch, set[str]()
     for grade in filter(_undecided, outcome.grades):
         if len(grade.candidates) > 1:
+            versions.update(grade.candidates)
             yield from _rows_for_versions(grade, batch)
         elif grade.candidates:
             questions, number = _undecided(grade), ""
@@ -134,7 +137,8 @@ def _example_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
                 number = str([mark.question for mark in grade.marks].index(questions[0]) + 1)
             yield grade.student.id, batch.sheet, number, "POINTS", grade.candidates[0], "REASON"
     for name in batch.unmatched:
-        yield "STUDENT", batch.sheet, "", "", name, "REASON"
+        if name not in versions:
+            yield "STUDENT", batch.sheet, "", "", name, "REASON"
 
 
 def _rows_for_versions(grade: Grade, batch: SubmissionBatch) -> Iterator[tuple[str, ...]]:

@@ -4,8 +4,10 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from pathlib import Path
 
 from redislab.i18n import join_list, tr
+from redislab.sheets.grader.gradebook import Export
 from redislab.sheets.grader.marks import Grade, Note
 from redislab.sheets.grader.overriding import add_points, judge_row, set_points
 from redislab.sheets.roster.classlist import Student
@@ -27,6 +29,16 @@ class Version:
     grade: Grade
     replaced: bool = False
     assigned: bool = False
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """A sheet's hand-ins and grades, with its gradebook and its table of words, if it has them."""
+
+    batch: SubmissionBatch
+    grades: list[Grade]
+    export: Export | None = None
+    words: Path | None = None
 
 
 def versions_of(batch: SubmissionBatch, graded: Iterable[Grade]) -> list[Version]:
@@ -60,7 +72,7 @@ def finalize_grades(
         own = by_student[student]
         flags = [each for each in batch.flags if each.student == student]
         if missing_zero and batch.unmatched:
-            flags.append(Flag(student, "an unmatched file may be theirs", "if missing", quiet=True))
+            flags.append(Flag(student, f"{batch.unmatched[0]} may be theirs", "if missing", True))
         grade = _before_overrides(Grade(student, batch.sheet, sum(questions.values())), own, flags)
         grade = replace(grade, candidates=_candidates(own, flags))
         rows: list[Override] = []

@@ -8,13 +8,17 @@ import hashlib
 import json
 import os
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from redislab.sheets.course import privacy
+from redislab.sheets.grader.cache import from_json
+from redislab.sheets.grader.marks import Grade
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.archives import File, is_litter
 from redislab.sheets.submissions.hand_ins import HandIns
+from redislab.sheets.submissions.records import Task
 
 OLD_STORE = "course-store"
 LIST_FILE = "converted.txt"
@@ -64,6 +68,17 @@ def convert(hand_ins: HandIns, key_id: str, results: Path | None) -> list[Path]:
         converted.append(path)
         privacy.replace_file(listing, "\n".join([*lines, ""]).encode())
     return converted
+
+
+def grade_of(old_grade: dict[str, Any], task: Task) -> Grade:
+    """Return the grade of a converted record. The table of words may give its texts points."""
+    grade = from_json(old_grade, task)
+    in_words = {each.name for each in task.own.own if each.is_in_words} if task.own else set()
+    marks = list(grade.marks)
+    for at, mark in enumerate(marks):
+        if mark.question in in_words:
+            marks[at] = replace(mark, in_words=mark.answer, is_pending=bool(mark.answer))
+    return replace(grade, marks=tuple(marks))
 
 
 def _of_store(stored: dict[str, Any]) -> Iterator[_HandIn]:

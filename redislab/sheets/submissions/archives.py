@@ -91,7 +91,6 @@ class File:
         filed_under: The first word of the folder that `grade` put it in, or None if it didn't.
         arrival: When it was first stored. That only helps the instructor, and decides no grade.
         old_grade: The marks that stand for a notebook which only version 2.0 has seen.
-        has_namesake: Whether another file has the same path.
     """
 
     parts: PathParts
@@ -108,12 +107,11 @@ class File:
     filed_under: str | None = None
     arrival: str = ""
     old_grade: dict[str, Any] | None = None
-    has_namesake: bool = False
 
     @property
     def name(self) -> str:
         """The path as it is reported."""
-        return self.stored or (self.origin if self.has_namesake else self.path)
+        return self.stored or self.path
 
     @property
     def path(self) -> str:
@@ -160,7 +158,7 @@ def collect(
     copies: Path | None = None,
     parsed: Parsed | None = None,
 ) -> list[File]:
-    """Return every file in `source` but the litter, sorted by name. Names are unique.
+    """Return every file in `source` but the litter, sorted by name.
 
     Args:
         source: A folder, a zip file or a single notebook.
@@ -187,13 +185,9 @@ def collect(
         else:
             found = reader.read_file(source, reader.decode_path(os.fsencode(source.name)), 0, None)
             around = source.resolve().parent.name
-    unique = {(x.parts, x.version): x for x in found if not is_litter(x.parts[-1])}
-    paths = Counter(parts for parts, _ in unique)
-    shared = set.intersection(*({*x[:-1]} for x in paths)) if len(unique) > 1 else ()
-    return [
-        replace(x, source=around, shared=tuple(sorted(shared)), has_namesake=paths[x.parts] > 1)
-        for _, x in sorted(unique.items())
-    ]
+    found = sorted((x for x in found if not is_litter(x.parts[-1])), key=lambda x: x.origin)
+    shared = set.intersection(*({*x.parts[:-1]} for x in found)) if len(found) > 1 else ()
+    return [replace(each, source=around, shared=tuple(sorted(shared))) for each in found]
 
 
 def read_file(

@@ -10,6 +10,7 @@ A name depends only on the file, so two copies of the folder merge without a los
 
 import hashlib
 import json
+import unicodedata
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -84,7 +85,10 @@ class HandIns:
         beside: dict[Path, list[File]] = defaultdict(list)
         left_behind: dict[str, list[File]] = defaultdict(list)
         for path in paths:
-            origin, subject = _read_about(path, sheet), path.with_suffix("").with_suffix("")
+            origin = _read_about(path, sheet)
+            # macOS may store names in another form than the one that `collect` returns.
+            name = unicodedata.normalize("NFC", str(path.relative_to(folder)))
+            subject = (folder / name).with_suffix("").with_suffix("")
             if origin.reason or origin.old_grade:
                 files.append(replace(origin, stored=self._name(path)))
             elif subject in found:

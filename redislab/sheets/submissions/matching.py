@@ -18,7 +18,7 @@ from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, accepted_seeds, normalize_id, seed_of
 from redislab.sheets.submissions.archives import File
-from redislab.sheets.submissions.file_names import UNASSIGNED, folder_id
+from redislab.sheets.submissions.file_names import UNASSIGNED, folder_id, safe_filename
 from redislab.sheets.submissions.overrides import NO_STUDENT, Overrides
 from redislab.sheets.submissions.records import Flag, Hold, SubmissionBatch, Task
 from redislab.sheets.submissions.submission import Submission
@@ -249,7 +249,6 @@ class _Matcher:
                 students = sender.students or tuple(filter(None, [upload.owner]))
                 if len(students) != 1:
                     self.batch.unmatched.append(file.name)
-                students += tuple(self._partly_named(file, sender, students))
                 reason = f"it is sheet {file.work.sheet}, not sheet {self.batch.sheet}"
                 self._skip(file, students, reason)
 
@@ -331,16 +330,9 @@ class _Matcher:
             is_version = ".ipynb" in file.parts[-1].lower()
             hold = "if not full" if is_version and not is_old else "if zero"
         self._skip(file, sender.students, file.reason, hold)
-        self._skip(file, self._partly_named(file, sender, sender.students), file.reason)
         # What an account uploaded beside a sheet belongs to whoever gets that sheet.
         if len(sender.students) != 1 and (file.lost or sender.account not in self.attempts):
             self.batch.unmatched.append(file.name)
-
-    def _partly_named(self, file: File, sender: Sender, known: Sequence[Student]) -> list[Student]:
-        """Return who else may have sent a file, unless a platform or the instructor says who."""
-        if sender.account or sender.evidence is Evidence.ACCOUNT:
-            return []
-        return self.directory.partly_named(self._own_parts(file), known)
 
     def _own_parts(self, file: File) -> list[str]:
         return self.directory.plain([x for x in file.parts if x not in file.shared])
@@ -365,10 +357,8 @@ class _Matcher:
             if edition
         )
         self.batch.edition = class_edition or _usual_edition(stated, self.batch.entry.edition)
-        is_anyone_missing = len(by_student) < len(self.students)
         self._flag_unknown_names(by_student)
         for student, own in by_student.items():
-            self._flag_nameless_versions(student, own, is_anyone_missing=is_anyone_missing)
             self._flag_partial_names(student, own, by_student.keys())
             self._add_tasks(student, self._from_one_account(student, own))
         if self.unverified:
@@ -449,7 +439,7 @@ class _Matcher:
     def _other_id(self, upload: _Upload) -> str:
         """Return a number in the path that may be a mistyped ID, or one from another class."""
         sender, own = upload.sender, normalize_id(upload.work.student)
-        if sender.account or sender.evidence is Evidence.ACCOUNT or len(own) < _LONG_ID_DIGITS:
+        if sender.is_vouched or len(own) < _LONG_ID_DIGITS:
             return ""
         path = "/".join(self.directory.plain(upload.file.parts))
         for number in map(normalize_id, re.findall(r"\d+", path)):
@@ -465,7 +455,7 @@ class _Matcher:
             (student, upload, self.directory.unknown_words(self._own_parts(upload.file), student))
             for student, uploads in by_student.items()
             for upload in uploads
-            if not (upload.sender.account or upload.sender.evidence is Evidence.ACCOUNT)
+            if not upload.sender.is_vouched
         ]
         users = Counter(word for _, word in {(s, word) for s, _, words in paths for word in words})
         for student, upload, words in paths:
@@ -477,26 +467,6 @@ class _Matcher:
             elif rare and upload.sender.evidence is Evidence.NONE:
                 self.unverified.add(student.id)
 
-    def _flag_nameless_versions(
-        self, student: Student, uploads: list[_Upload], *, is_anyone_missing: bool
-    ) -> None:
-        """Hold a grade if one of several files could be a classmate's copy.
-
-        Only the sheet says whose such a file is, and a copy says the same.
-        """
-        nameless = [
-            each
-            for each in uploads
-            if not each.sender.account
-            and each.sender.evidence is Evidence.NONE
-            and not any(student in self.directory.ids_in(p) for p in self._own_parts(each.file))
-        ]
-        if len(uploads) > 1 and (is_anyone_missing or len(nameless) < len(uploads)):
-            for upload in nameless:
-                text = f"{upload.file.name} is one of several versions, but has no sender's name"
-                self._flag(student, f"{text}, so it could be a classmate's copy", "always")
-                self.batch.unmatched.append(upload.file.name)
-
     def _flag_partial_names(
         self, student: Student, uploads: list[_Upload], present: Collection[Student]
     ) -> None:
@@ -505,7 +475,12 @@ class _Matcher:
         Such a word can be chance, so it is ignored if both have just their own sheets.
         """
         for upload in uploads:
-            others = self._partly_named(upload.file, upload.sender, [student])
+            if upload.sender.is_vouched:
+                continue
+            is_named = upload.sender.students or safe_filename(student.id) in upload.file.path
+            if len(uploads) > 1 and not is_named:  # it may be the copy of anyone who has no file
+                self.batch.unmatched.append(upload.file.name)
+            others = self.directory.partly_named(self._own_parts(upload.file), [student])
             others = [each for each in others if len(uploads) > 1 or each not in present]
             start = f"conflict: the path {upload.file.path} may refer to"
             if others:
@@ -523,7 +498,7 @@ class _Matcher:
             f"; it is the sheet of {full_name(owner)}" if owner else ""
         )
         students = list(dict.fromkeys(filter(None, (owner, *upload.sender.students))))
-        for student in (*students, *self._partly_named(file, upload.sender, students)):
+        for student in students:
             subject = "their sheet" if student == owner else "the file"
             text = f"conflict: {subject} {file.name} was not graded, because {reason}"
             self.batch.flags.append(Flag(student, text, "if missing", file=file.name))

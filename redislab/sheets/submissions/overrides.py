@@ -1,12 +1,4 @@
-"""Check the instructor's corrections to the grades, and find the files that they name.
-
-student,sheet,question,points,file,reason,add
-4711,3,,20,,Oral exam                     sets the total
-4712,3,4,2.5,x.ipynb,Right idea           sets one question, as long as that file counts
-4712,3,,,,Late,-2                         subtracts points, or adds them
-4713,3,,,late/x.ipynb,Sent by email       assigns a file, or a folder, to a student
-nobody,3,,,demo.ipynb,My own test         leaves a file out
-"""
+"""Check the instructor's corrections to the grades, and find the files that they name."""
 
 import re
 import unicodedata

@@ -180,6 +180,11 @@ class Sender:
     attempt: Attempt | None = None
     name: str = ""
 
+    @property
+    def is_vouched(self) -> bool:
+        """Whether a platform or the instructor names the sender, whatever else is in the path."""
+        return bool(self.account) or self.evidence is Evidence.ACCOUNT
+
 
 class Directory:
     """Looks up students by ID, alias or name.

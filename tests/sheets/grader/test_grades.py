@@ -14,8 +14,7 @@ from redislab.sheets.grader.grades import (
     table,
 )
 from redislab.sheets.grader.marks import Grade, Mark, Note
-from redislab.sheets.grader.outcome import Outcome
-from redislab.sheets.grader.results import finalize_grades, versions_of
+from redislab.sheets.grader.results import Outcome, finalize_grades, versions_of
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.file_names import safe_filename
 from redislab.sheets.submissions.overrides import Overrides

@@ -10,8 +10,7 @@ from redislab.sheets.catalog import SHEETS
 from redislab.sheets.cli.report import summary
 from redislab.sheets.grader.grades import by_question
 from redislab.sheets.grader.grading import Task, grade_task
-from redislab.sheets.grader.outcome import Outcome
-from redislab.sheets.grader.results import Version, finalize_grades
+from redislab.sheets.grader.results import Outcome, Version, finalize_grades
 from redislab.sheets.handout import notebooks
 from redislab.sheets.parsing.forms import Choice, FormError, Name, Number, Text
 from redislab.sheets.roster.classlist import Student

@@ -133,7 +133,7 @@ def test_zip_members_with_duplicate_names_are_both_read(tmp_path):
     with zipfile.ZipFile(out, "a") as archive, pytest.warns(UserWarning, match="Duplicate"):
         archive.writestr("x.ipynb", notebook_json("2"))
     found = collect(write_files(tmp_path, {"all.zip": out.getvalue()}))
-    assert len({each.name for each in found}) == len({each.work.student for each in found}) == 2
+    assert len({each.origin for each in found}) == len({each.work.student for each in found}) == 2
 
 
 @given(st.integers(0, len(VALID_ZIP) - 1), st.binary(min_size=1, max_size=4))
