@@ -1,22 +1,18 @@
-"""A term with an instructor's own sheet: its last run gives the grades of one fresh run."""
+"""A term with an instructor's own sheet: every run gives the grades of a simple model."""
 
 import csv
-import hashlib
 import json
 import shutil
 from contextlib import chdir
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
-from redislab.sheets.cli import command_grade
 from redislab.sheets.cli.command import main
-from redislab.sheets.grader.grading import grade_task
-from redislab.sheets.own.proof import prove
 from tests.sheets.own.own_notebooks import answer, check, edit, hidden, text, top, words, write
+from tests.sheets.own.term_model import HELD, WORK, Term
 from tests.sheets.sample_submissions import write_files, zipped
 from tests.sheets.students import COURSE_KEY
 from tests.tiers import sweep
@@ -24,14 +20,11 @@ from tests.tiers import sweep
 pytestmark = pytest.mark.end_to_end
 
 NAMES = {"1001": "Ada Lee", "1002": "Ben Roy", "1003": "Cy Kay"}
-WORK = {
-    "short": {"x": "x = 1", "why": "Too little."},
-    "long": {"x": "x = 2", "why": '=SUM(1;2), "really"\n+ 为什么'},
-    "silent": {"x": "x = 2"},
-}
+SENDERS = ("1001", "1002")  # Cy never hands in
 # A sheet as it was handed out, with a corrected test, and without its last question.
 EDITIONS = {"first": ("x == 1", True), "corrected": ("x in (1, 2)", True), "cut": ("x == 1", False)}
 WORDS = Path("quiz-words.csv")
+HAND_INS = Path("hand-ins")
 
 
 def write_questions(edition):
@@ -44,47 +37,46 @@ def write_questions(edition):
     write([*top(), *cells, *[text("## Why?"), words("why", "So.")] * has_words])
 
 
-def start_course(folder):
-    folder.mkdir(exist_ok=True)
-    (folder / "course.key").write_text(COURSE_KEY, "utf-8")
-    rows = ["ID,Name", *map(",".join, NAMES.items())]
-    (folder / "class.csv").write_text("\n".join(rows), "utf-8")
-    with chdir(folder):
-        write_questions("first")
-    return folder
+def export(cells):
+    rows = [f"{student},{name},{cells.get(student, '')}" for student, name in NAMES.items()]
+    Path("class.csv").write_text("\n".join(["ID,Name,quiz", *rows]), "utf-8")
 
 
 @pytest.fixture(scope="module")
-def notebooks(tmp_path_factory):
-    """Return each student's versions. The real grader runs each of them once per edition."""
-    found, graded = {}, {}
-    with chdir(start_course(tmp_path_factory.mktemp("handout"))):
+def handout(tmp_path_factory):
+    """Return a course with each student's work, which the real grader has run in each edition."""
+    with chdir(tmp_path_factory.mktemp("handout")):
+        Path("course.key").write_text(COURSE_KEY, "utf-8")
+        export({})
+        write_questions("first")
         assert main(["make", "quiz.ipynb", "--students", "class.csv"]) == 0
-        for student in NAMES:
+        for student in SENDERS:
             for name, answers in WORK.items():
                 notebook = json.loads(Path(f"sheet-quiz-{student}.ipynb").read_text("utf-8"))
                 edit(notebook, **answers)
-                found[student, name] = json.dumps(notebook).encode()
-
-    def grade(tasks, *, jobs, limits):
-        for task in tasks:
-            key = (task.work.layout, task.student.id, repr(task.own))
-            graded[key] = graded.get(key) or grade_task(task, limits)
-            yield replace(graded[key], file=task.name, student=task.student)
-
-    def prove_once(own):
-        if repr(own) not in graded:
-            graded[repr(own)] = prove(own)
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(command_grade, "grade", grade)
-        patch.setattr(command_grade, "prove", prove_once)
-        yield found
+                write_files(Path("all"), {f"{student}/{name}.ipynb": json.dumps(notebook).encode()})
+        for edition in reversed(EDITIONS):
+            write_questions(edition)
+            run("all")
+        return Path.cwd()
 
 
-def run(source, results=".", code=0):
-    options = f"--sheet quiz.ipynb --accept-changes --students class.csv --out {results}/g.csv"
-    assert main(["grade", source, *options.split(), "--gradebook", f"{results}/i.csv"]) == code
+@pytest.fixture(scope="module")
+def notebooks(handout):
+    return {(x.parent.name, x.stem): x.read_bytes() for x in handout.glob("all/*/*.ipynb")}
+
+
+def start_course(handout, folder):
+    """Start without hand-ins, but with the cache, so that no notebook runs twice."""
+    shutil.copytree(handout / HAND_INS / ".cache", folder / HAND_INS / ".cache")
+    for name in ("course.key", "class.csv", "quiz.ipynb"):
+        shutil.copy(handout / name, folder)
+    return folder
+
+
+def run(*more, code=0):
+    options = "--sheet quiz.ipynb --accept-changes --students class.csv --out g.csv"
+    assert main(["grade", *more, *options.split(), "--gradebook", "i.csv"]) == code
 
 
 def rows_of(path):
@@ -115,74 +107,149 @@ def result():
 def file_name(student, attempt):
     """Return the name that Canvas gives an upload, or that of a file without a platform."""
     login = "".join(reversed(NAMES[student].lower().split()))
-    return (
-        f"{login}_{student}_{70000 + attempt}_x.ipynb" if attempt else f"sheet-quiz-{student}.ipynb"
-    )
+    if not attempt:
+        return f"sheet-quiz-{student}.ipynb"
+    return f"{login}_{student}_{70000 + attempt}_x-{attempt}.ipynb"
 
 
-STUDENTS = st.sampled_from(sorted(NAMES))
-DOWNLOADS = st.dictionaries(
-    st.tuples(STUDENTS, st.integers(0, 3)), st.sampled_from(sorted(WORK)), min_size=1, max_size=3
+class Instructor:
+    """Does each step of a term both to the course in the current folder and to the model."""
+
+    def __init__(self, notebooks, assistant):
+        self.notebooks, self.assistant = notebooks, assistant
+        self.term, self.assistants_term = Term(), Term()
+        self.downloads, self.rows = [], {}
+
+    def download(self, uploads, runs=1):
+        self.downloads.append(uploads)
+        for start in range(min(runs, len(uploads))):
+            self._give(self.term, dict([*uploads.items()][start::runs]))
+
+    def repeat(self, number):
+        self._give(self.term, self.downloads[number % len(self.downloads)])
+
+    def _give(self, term, uploads):
+        files = {file_name(*x): self.notebooks[x[0], work] for x, work in uploads.items()}
+        Path("download.zip").write_bytes(zipped(files))
+        run("download.zip")
+        for (student, attempt), work in uploads.items():
+            term.receive(student, work, attempt)
+
+    def _copies(self, file):
+        found = sorted(HAND_INS.rglob("*.ipynb"))
+        return [path for path in found if path.read_bytes() == self.notebooks[file]]
+
+    def _pick(self, number):
+        return sorted(self.term.files)[number % len(self.term.files)]
+
+    def delete(self, number):
+        if len(self.term.files) > 1:
+            self.term.files.remove(file := self._pick(number))
+            for path in self._copies(file):
+                path.unlink()
+
+    def back_up(self):
+        shutil.copytree(HAND_INS, self.assistant / HAND_INS, dirs_exist_ok=True)
+        self.assistants_term.merge(self.term)
+
+    def merge(self, uploads):
+        with chdir(self.assistant):
+            self._give(self.assistants_term, uploads)
+        shutil.copytree(self.assistant / HAND_INS, HAND_INS, dirs_exist_ok=True)
+        self.term.merge(self.assistants_term)
+
+    def override(self, student, kind):
+        row = {"total": ",3,,Oral", "question": "1,2,,Close", "late": ",,,Late,-1"}[kind]
+        self._decide(student, row, kind)
+
+    def override_file(self, number):
+        student, work = file = self._pick(number)
+        self._decide(student, f",1,{self._copies(file)[0]},This one", work)
+
+    def _decide(self, student, row, meaning):
+        self.rows[student], self.term.overrides[student] = row, meaning
+        override(*(f"{each},quiz,{cells}" for each, cells in self.rows.items()))
+
+    def questions(self, edition):
+        write_questions(edition)
+        self.term.edition = edition
+
+    def words(self):
+        if WORDS.exists() and (table := rows_of(WORDS)):
+            for row in table:
+                work = "short" if row["answer"] == WORK["short"]["why"] else "long"
+                row["points"] = self.term.words[row["student"], work] = len(work) % 3
+            save(WORDS, table)
+
+    def import_grades(self):
+        self.term.cells = dict(zip(NAMES, (row["quiz"] for row in rows_of("i.csv")), strict=True))
+        export(self.term.cells)
+
+    def type_cell(self, student, cell):
+        self.term.cells[student] = cell
+        export(self.term.cells)
+
+    def check(self, options):
+        run(*options)
+        found = [
+            (HELD if "NEEDS REVIEW" in row["notes"] else row["points"], cell["quiz"])
+            for row, cell in zip(rows_of("g.csv"), rows_of("i.csv"), strict=True)
+        ]
+        assert found == [self.term.expected(student, options) for student in NAMES]
+
+
+def step(method, *arguments):
+    return st.tuples(st.just(method), st.tuples(*arguments))
+
+
+STUDENTS, NUMBERS = st.sampled_from(sorted(NAMES)), st.integers(0, 8)
+UPLOADS = st.dictionaries(
+    st.tuples(st.sampled_from(SENDERS), st.integers(0, 3)),
+    st.sampled_from(sorted(WORK)),
+    min_size=1,
+    max_size=4,
 )
-ROWS = st.sampled_from([",3,,Oral", "1,2,,Close", ",-1,,Late", ",,,Bonus,1"])
 STEPS = st.one_of(
-    st.tuples(st.just("download"), DOWNLOADS),
-    st.tuples(st.just("repeat"), st.integers(0, 9)),
-    st.tuples(st.just("override"), st.dictionaries(STUDENTS, ROWS)),
-    st.tuples(st.just("leave out"), st.integers(0, 9)),
-    st.tuples(st.just("questions"), st.sampled_from(sorted(EDITIONS))),
-    st.tuples(st.sampled_from(["words", "import"]), st.none()),
+    step("download", UPLOADS, st.integers(1, 3)),
+    step("repeat", NUMBERS),
+    step("delete", NUMBERS),
+    step("back_up"),
+    step("merge", UPLOADS),
+    step("override", STUDENTS, st.sampled_from(["total", "question", "late"])),
+    step("override_file", NUMBERS),
+    step("questions", st.sampled_from(sorted(EDITIONS))),
+    step("words"),
+    step("import_grades"),
+    step("type_cell", STUDENTS, st.sampled_from(["1", "EX", "Needs Grading"])),
 )
+OPTIONS = st.lists(st.sampled_from(["--missing-zero", "--replace-grades"]), unique=True)
 
 
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("terms", sweep([12, 200], always=[12]))
-def test_any_order_of_runs_ends_like_one_fresh_run(notebooks, tmp_path_factory, terms):
-    @settings(max_examples=terms, suppress_health_check=list(HealthCheck), deadline=None)
-    @given(
-        DOWNLOADS, st.lists(st.tuples(STEPS, st.sampled_from([".", "b"])), min_size=4, max_size=8)
+def test_every_run_of_a_term_agrees_with_the_model(handout, notebooks, tmp_path_factory, terms):
+    @settings(
+        max_examples=terms,
+        suppress_health_check=list(HealthCheck),
+        deadline=None,
+        phases=[Phase.generate],
     )
+    @given(UPLOADS, st.lists(st.tuples(STEPS, OPTIONS), min_size=4, max_size=8))
     def play(first, steps):
-        downloads, left_out, rows = [], set(), []
-        with chdir(start_course(tmp_path_factory.mktemp("term"))):
-            for (kind, what), results in [(("download", first), "."), *steps]:
-                number = len(downloads) - 1
-                if kind == "download":
-                    files = {file_name(*x): notebooks[x[0], work] for x, work in what.items()}
-                    downloads.append(files)
-                    number += 1
-                    Path(f"{number}.zip").write_bytes(zipped(files))
-                elif kind == "repeat":
-                    number = what % len(downloads)
-                elif kind == "override":
-                    rows = [f"{student},quiz,{row}" for student, row in what.items()]
-                elif kind == "leave out":
-                    name, data = min(downloads[what % len(downloads)].items())
-                    version = hashlib.sha256(data).hexdigest()[:6]
-                    left_out ^= {f"nobody,quiz,,,{name} #{version},Not this one"}
-                elif kind == "questions":
-                    write_questions(what)
-                elif kind == "words" and WORDS.exists() and (table := rows_of(WORDS)):
-                    save(WORDS, [row | {"points": len(row["answer"]) % 3} for row in table])
-                elif kind == "import":
-                    shutil.copy("i.csv", "class.csv")
-                override(*rows, *left_out)
-                run(f"{number}.zip", results)
-            run(f"{number}.zip")
-            last, fresh = result(), start_course(tmp_path_factory.mktemp("fresh"))
-            for path in filter(Path.exists, map(Path, ("quiz.ipynb", "overrides.csv", WORDS))):
-                shutil.copy(path, fresh)
-        with chdir(fresh):
-            write_files(Path("all"), {f"{n}.zip": each for n, each in enumerate(downloads)})
-            run("all")
-            assert last == result()
+        course, copy = (start_course(handout, tmp_path_factory.mktemp("term")) for _ in range(2))
+        with chdir(course):
+            instructor = Instructor(notebooks, copy)
+            instructor.download(first)
+            for (method, arguments), options in steps:
+                getattr(instructor, method)(*arguments)
+                instructor.check(options)
 
     play()
 
 
 @pytest.fixture
-def hand_in(notebooks, tmp_path, monkeypatch):
-    monkeypatch.chdir(start_course(tmp_path))
+def hand_in(handout, notebooks, tmp_path, monkeypatch):
+    monkeypatch.chdir(start_course(handout, tmp_path))
 
     def grade_upload(student, work, attempt=1, code=0):
         Path(name := file_name(student, attempt)).write_bytes(notebooks[student, work])
