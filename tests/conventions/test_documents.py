@@ -37,9 +37,6 @@ EXTERNAL_NAMES_BY_DOCUMENT = {
     "instructors.md": {
         "sheet-3-4711.ipynb",
         "submitted/4711/sheet-3/sentinel.ipynb",
-        "2022301002王芳.ipynb",
-        "homework.ipynb",
-        "Eve/sheet-3-4711.ipynb",
     },
 }
 """Quoted names and paths that belong to other software or to the reader, by document."""
