@@ -46,8 +46,9 @@ def _notes(grade: Grade) -> Iterator[str]:
     decided = {mark.question for mark in grade.marks if mark.overridden}
     for note in grade.notes:
         text = note.translated or note.text
-        is_open = grade.held and note.is_doubt and note.question not in decided
-        yield tr(NEEDS_REVIEW, note=text) if is_open else text
+        if grade.held and note.is_doubt and note.question not in decided:
+            text = tr(NEEDS_REVIEW, note=text)
+        yield text
     if grade.held and grade.marks:
         yield tr("This grade is provisional until the instructor has reviewed it.")
 
@@ -77,18 +78,22 @@ def _page(grade: Grade, own: OwnSheet | None) -> str:
     for number, mark in enumerate(grade.marks, 1):
         # The numbers in the headings are those of the newest edition.
         heading = re.sub(r"^\d+\. ", "", titles.get(mark.question, mark.question))
-        is_reviewed = not grade.held and mark.is_pending
-        shown = replace(mark, words="", is_pending=False) if is_reviewed else mark
+        shown = mark
+        if mark.is_pending and not grade.held:  # the instructor has reviewed it
+            shown = replace(mark, words="", is_pending=False)
         parts.append(_question_section(shown, f"{number}. {heading}", mark.question in in_words))
     # A notebook can hold half of a surrogate pair, which no file can be written with.
     return ("\n".join(parts) + "\n</main>\n").encode("utf-8", "replace").decode()
 
 
 def _question_section(mark: Mark, title: str, is_in_words: bool) -> str:
-    kind = "full" if mark.points >= mark.possible else "some" if mark.points else "none"
-    score = _score(mark.points, mark.possible)
+    kind, score = "none", _score(mark.points, mark.possible)
     if mark.is_pending:
         kind, score = "some", tr("? of {possible} points", possible=mark.possible)
+    elif mark.points >= mark.possible:
+        kind = "full"
+    elif mark.points:
+        kind = "some"
     lines = [
         f"<section><header><h2>{html.escape(title)}</h2>",
         f'<b class="{kind}">{score}</b></header>',

@@ -60,7 +60,8 @@ _UNSTEADY = Note("two runs of the notebook had different results.", is_doubt=Tru
 def grade(tasks: Sequence[Task], *, jobs: int, limits: Limits) -> Iterator[Grade]:
     """Grade notebooks, several at a time, and yield each grade when it is ready."""
     if jobs == 1 or len(tasks) <= 1:
-        yield from (grade_task(task, limits) for task in tasks)
+        for task in tasks:
+            yield grade_task(task, limits)
         return
     left = list(tasks)
     while left:
@@ -77,10 +78,7 @@ def grade(tasks: Sequence[Task], *, jobs: int, limits: Limits) -> Iterator[Grade
 
 
 def _in_pool(
-    tasks: Sequence[Task],
-    jobs: int,
-    limits: Limits,
-    unfinished: list[Task],
+    tasks: Sequence[Task], jobs: int, limits: Limits, unfinished: list[Task]
 ) -> Iterator[Grade]:
     """Yield grades; if the pool breaks, append the remaining tasks to `unfinished` in order."""
     # Labs create many objects that stay, which the collector would visit again and again.
@@ -169,24 +167,27 @@ def _outline(grade: Grade) -> object:
 def _run_and_judge(task: Task, limits: Limits, sheet: Sheet, handed_out: Sheet) -> Grade:
     notes: list[Note] = []
     ours = _make_grade(task, sheet, (), ())
+    work, own = task.work, []
     try:
+        if task.own:
+            work = without_tests(work)
         if sheet.questions:
-            work = without_tests(task.work) if task.own else task.work
             ours = _mark_our_questions(ours, work, limits, sheet, handed_out, notes)
-        # In a run of their own, since no note of the first may come from a hidden test.
-        own = list(mark_own(task.own, task, limits)) if task.own else []
+        if task.own:  # in a run of their own, since no note of the first may quote a hidden test
+            own = list(mark_own(task.own, task, limits))
     except Exception as failure:
         error = describe_error(failure)
         reason = tr("nothing was graded, because the grader failed ({error}).", error=error)
         return _ungraded(task, sheet, reason)
-    notes += [Note(x.doubt, x.mark.question, is_doubt=True) for x in own if x.doubt]
+    marks, is_repeatable = list(ours.marks), ours.is_repeatable
+    for each in own:
+        marks.append(each.mark)
+        is_repeatable = is_repeatable and each.is_repeatable
+        if each.doubt:
+            notes.append(Note(each.doubt, each.mark.question, is_doubt=True))
     notes.sort(key=lambda note: not note.is_doubt)
-    return replace(
-        _make_grade(task, sheet, [*ours.marks, *(each.mark for each in own)], notes),
-        remarks=ours.remarks,
-        holds=ours.holds,
-        is_repeatable=ours.is_repeatable and all(each.is_repeatable for each in own),
-    )
+    whole = _make_grade(task, sheet, marks, notes)
+    return replace(whole, remarks=ours.remarks, holds=ours.holds, is_repeatable=is_repeatable)
 
 
 def _mark_our_questions(
@@ -251,8 +252,8 @@ def _holds(
 def _unchanged_cells(work: Submission) -> Iterator[notebooks.Cell]:
     """Yield the cells that are as they were handed out, even if their translation has changed."""
     questions = dict(zip(work.cells, work.answer_cells, strict=False))
-    for _, text in work.sections if work.fingerprints else ():
-        if fingerprint(text) in work.fingerprints:
+    for _, text in work.sections:
+        if work.fingerprints and fingerprint(text) in work.fingerprints:
             nbgrader = {"solution": questions.get(text), "grade_id": questions.get(text)}
             yield {"source": text, "metadata": {"nbgrader": nbgrader}}
 
@@ -286,9 +287,9 @@ def _mark_question(
     """Judge one question, and append to the `notes` for both and the instructor's `remarks`."""
     name, form = question.name, question.form
     chosen = choose_answer(name, form, sandbox.values[name], len(work.cells))
-    answer = chosen.value.answer if chosen.value else None
-    if chosen.value and chosen.value.is_starter and not isinstance(answer, Function):
-        answer = None
+    answer = None
+    if chosen.value and (not chosen.value.is_starter or isinstance(chosen.value.answer, Function)):
+        answer = chosen.value.answer
     if chosen.note:
         notes.append(Note(chosen.note, name))
     verdict = not_graded = Verdict(0.0, tr(NOT_GRADED))
@@ -302,7 +303,9 @@ def _mark_question(
         if isinstance(answer, Function) and verdict.share < 1:
             if answer.overwritten:
                 names, answer.restore = join_list(answer.overwritten, conjunction=False), True
-                verdict = max(verdict, _judge(sheet, name, answer), key=lambda each: each.share)
+                restored = _judge(sheet, name, answer)
+                if restored.share > verdict.share:
+                    verdict = restored
                 text = tr(
                     "The function uses {names}, which a later cell reuses for something else. It"
                     " was graded as if that cell had not run.",
@@ -417,24 +420,19 @@ def _problem_notes(
         if cell >= len(work.cells) or problem.text.startswith("NotImplementedError"):
             continue
         text = work.cells[cell]
-        if all(line.startswith(("#", "sheet.check(", "sheet.grade(")) for line in _lines(text)):
+        if _only_checks(text):
             continue  # it fails only because the answer's cell did
-        names = [
-            name
-            for name in sheet.questions
-            if name in work.answer_cells[cell : cell + 1]
-            or re.search(rf"^[^\S\n]*(?:def +{name}\b|{name}\s*[=\uff1d])", text, re.MULTILINE)
-        ]
+        names = []
+        for name in sheet.questions:
+            is_set = re.search(rf"(?m)^[^\S\n]*(?:def +{name}\b|{name}\s*[=\uff1d])", text)
+            if is_set or name in work.answer_cells[cell : cell + 1]:
+                names.append(name)
         if len(names) == 1:
             note = Note(tr("Its cell failed: {error}", error=problem.text), names[0])
         else:
-            first = text.strip().partition("\n")[0][:40]
+            first, error = text.strip().partition("\n")[0][:40], problem.text
             note = Note(
-                tr(
-                    'The cell that starts with "{line}" failed: {error}',
-                    line=first,
-                    error=problem.text,
-                )
+                tr('The cell that starts with "{line}" failed: {error}', line=first, error=error)
             )
         # What the cell would have given the variable is unknown, whatever made it fail.
         if lost.intersection(names):
@@ -471,9 +469,9 @@ def _stray_notes(
             yield Note(text, name, is_doubt=True)
 
 
-def _lines(text: str) -> list[str]:
-    """Return the nonblank lines of a text, stripped."""
-    return [line.strip() for line in text.splitlines() if line.strip()]
+def _only_checks(cell: str) -> bool:
+    lines = filter(None, map(str.strip, cell.splitlines()))
+    return all(line.startswith(("#", "sheet.check(", "sheet.grade(")) for line in lines)
 
 
 class _OutOfTime(SystemExit):

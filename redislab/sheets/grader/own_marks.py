@@ -43,15 +43,16 @@ def mark_own(sheet: OwnSheet, task: Task, limits: Limits) -> Iterator[OwnMark]:
     """
     written = written_cells(sheet, task.work)
     run = partial(run_cells, sheet, student=task.student.id, seed=task.seed, limits=limits)
-    is_text = {each.name: _probes(sheet, each, _IS_TEXT) for each in sheet.own}
-    probes = [probe for each in is_text.values() for probe in each]
+    probes: list[Probe] = []
+    for question in sheet.own:
+        probes += _probes(sheet, question, _IS_TEXT)
     results = run(written, probes=probes) if sheet.has_tests else []
     for question in sheet.own:
         cells = sheet.cells_of(question.name)
         own = _written_for(sheet, question, written)
         own_results = [each for each in results if each.source in (*own, *cells)]
         mark, doubt = _mark(question, own, own_results, misplaced(sheet, question.name, written))
-        texts = _true_for(is_text[question.name], results)
+        texts = _true_for(_probes(sheet, question, _IS_TEXT), results)
         if texts and mark.answer and mark.points < mark.possible and not doubt:
             # Only the instructor knows the question's unit, so "144.67 MB" can't be converted.
             is_number = _probes(sheet, question, _IS_NUMBER)
@@ -78,20 +79,20 @@ def _text(written: Sequence[Written]) -> str:
 def _probes(sheet: OwnSheet, question: OwnQuestion, condition: str) -> dict[Probe, str]:
     """Return a probe of a condition, and its name, for each answer that a question's tests read."""
     cells = sheet.cells_of(question.name)
-    return {
-        Probe(sheet.cells.index(test), condition.format(name)): name
-        for test in cells
-        if test.role is Role.TEST
-        for name in sorted(tested_names(cells) & usage_of(test.text).read)
-    }
+    probes = {}
+    for test in cells:
+        if test.role is Role.TEST:
+            for name in sorted(tested_names(cells) & usage_of(test.text).read):
+                probes[Probe(sheet.cells.index(test), condition.format(name))] = name
+    return probes
 
 
 def _true_for(probes: Mapping[Probe, str], results: Sequence[Result]) -> set[str]:
-    return {
-        probes[x.source]
-        for x in results
-        if isinstance(x.source, Probe) and x.source in probes and x.value is True
-    }
+    names = set()
+    for result in results:
+        if isinstance(result.source, Probe) and result.source in probes and result.value is True:
+            names.add(probes[result.source])
+    return names
 
 
 def _mark(
@@ -101,12 +102,18 @@ def _mark(
     elsewhere: Sequence[Written],
 ) -> tuple[Mark, str]:
     answer = _text([*written, *elsewhere])
-    shown = answer if len(answer) <= TEXT_MAX else f"{answer[:TEXT_MAX]} ..."
-    in_words = answer if question.is_in_words else ""
-    mark = Mark(question.name, 0, question.points, shown, in_words=in_words)
-    tests = [(x.source, x) for x in results if isinstance(x.source, OwnCell)]
-    tests = [(cell, result) for cell, result in tests if cell.role is Role.TEST]
-    points = round(sum(result.points for _, result in tests), 2)
+    mark = Mark(question.name, 0, question.points, answer)
+    if len(answer) > TEXT_MAX:
+        mark = replace(mark, answer=f"{answer[:TEXT_MAX]} ...")
+    if question.is_in_words:
+        mark = replace(mark, in_words=answer)
+    earned, losses = [], []
+    for result in results:
+        if isinstance(test := result.source, OwnCell) and test.role is Role.TEST:
+            earned.append(result.points)
+            if result.failure or result.points < test.points:
+                losses.append(_loss(test, result))
+    points = round(sum(earned), 2)
     if points >= question.points:
         return replace(mark, points=question.points, words=trc("verdict", "Right.")), ""
     mark = replace(mark, failed_tests=tuple(_failed_tests(results)))
@@ -114,7 +121,6 @@ def _mark(
         return replace(mark, words=tr("Not answered.")), ""
     if question.is_in_words and answer:
         return replace(mark, words=tr(BY_HAND), is_pending=True), tr("It is graded by hand.")
-    losses = (_loss(cell, x) for cell, x in tests if x.failure or x.points < cell.points)
     words = join_sentences(list(dict.fromkeys(losses)))
     doubt = _doubt(written, results)
     if elsewhere and not doubt:
@@ -132,11 +138,10 @@ def _failed_tests(results: Sequence[Result]) -> Iterator[FailedTest]:
             if failure or result.points < cell.points:
                 loss = error or f"It gave {round(result.points, 2):g} of {cell.points:g} points"
                 yield FailedTest(cell.id, result.line[:_QUOTE_MAX], loss + cause)
+        elif failure and not cause and isinstance(cell, OwnCell):
+            cause = f" (after your cell {cell.number} failed with {error})"
         elif failure and not cause:
-            whose = (
-                f"your cell {cell.number}" if isinstance(cell, OwnCell) else "the student's cell"
-            )
-            cause = f" (after {whose} failed with {error})"
+            cause = f" (after the student's cell failed with {error})"
 
 
 def _loss(test: OwnCell, result: Result) -> str:
@@ -180,5 +185,6 @@ def _doubt(written: Sequence[Written], results: Sequence[Result]) -> str:
 def _kind_of(failure: CellFailure) -> str:
     """Name an error in words that no student's code can choose."""
     name = failure.text.partition(":")[0]
-    is_builtin = name.endswith("Error") and hasattr(builtins, name)
-    return name if is_builtin else tr("an error, or a limit of the grader")
+    if name.endswith("Error") and hasattr(builtins, name):
+        return name
+    return tr("an error, or a limit of the grader")

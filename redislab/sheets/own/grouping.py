@@ -101,11 +101,8 @@ def _with_heading(
     title = _OWN_NUMBER.sub("", found[2]) or answer.id
     before, after = found.string[: found.start()], found.string[found.end() :].lstrip("\n")
     text = f"{before}## {number}. {title}\n\n{POINTS}\n\n{after}".rstrip()
-    return _plain(title), [
-        *cells[:at],
-        replace(cells[at], text=text, visible=text),
-        *cells[at + 1 :],
-    ]
+    numbered = replace(cells[at], text=text, visible=text)
+    return _plain(title), [*cells[:at], numbered, *cells[at + 1 :]]
 
 
 def _headings(cells: Sequence[OwnCell]) -> list[tuple[int, int, re.Match[str]]]:

@@ -120,37 +120,39 @@ def _require_passed(sheet: OwnSheet, results: Sequence[Result], whose: str) -> N
 
 def _shown(sheet: OwnSheet) -> list[tuple[Probe, OwnCell, str]]:
     """Return a probe for each placeholder. A question's text has the values at its first answer."""
-    answers = {x.question: at for at, x in reversed([*enumerate(sheet.cells)]) if x.is_students}
-    places = [(min(answers.values(), default=len(sheet.cells)), x) for x in sheet.intro]
-    places += [
-        (max(at, answers.get(cell.question, len(sheet.cells))), cell)
-        for at, cell in enumerate(sheet.cells)
-    ]
-    return [
-        (Probe(place, f"format({found[1]}, {found[2] or ''!r})"), cell, found[0])
-        for place, cell in places
-        if cell.kind == "markdown"
-        for found in PLACEHOLDER.finditer(cell.text)
-        if found[0] != POINTS
-    ]
+    end = len(sheet.cells)
+    answers: dict[str, int] = {}
+    for at, cell in enumerate(sheet.cells):
+        if cell.is_students:
+            answers.setdefault(cell.question, at)
+    places = [(min(answers.values(), default=end), x) for x in sheet.intro]
+    places += [(max(at, answers.get(x.question, end)), x) for at, x in enumerate(sheet.cells)]
+    shown = []
+    for place, cell in places:
+        for found in PLACEHOLDER.finditer(cell.text):
+            if cell.kind == "markdown" and found[0] != POINTS:
+                probe = Probe(place, f"format({found[1]}, {found[2] or ''!r})")
+                shown.append((probe, cell, found[0]))
+    return shown
 
 
 def _drawn(sheet: OwnSheet) -> list[tuple[Probe, OwnCell, str]]:
     """Return a probe for each variable that a given cell sets, if it holds plain data."""
-    return [
-        (Probe(at + 1, f"repr({name}) if isinstance({name}, {_PLAIN_TYPES}) else None"), cell, name)
-        for at, cell in enumerate(sheet.cells)
-        if cell.kind == "code" and cell.role is Role.GIVEN
-        for name in sorted(usage_of(cell.text).bound)
-    ]
+    drawn = []
+    for at, cell in enumerate(sheet.cells):
+        if cell.kind == "code" and cell.role is Role.GIVEN:
+            for name in sorted(usage_of(cell.text).bound):
+                plain = f"repr({name}) if isinstance({name}, {_PLAIN_TYPES}) else None"
+                drawn.append((Probe(at + 1, plain), cell, name))
+    return drawn
 
 
 def _probed(results: Sequence[Result]) -> dict[Probe, str]:
-    return {
-        each.source: re.sub(r" at 0x[\da-fA-F]+>", ">", str(each.value))
-        for each in results
-        if isinstance(each.source, Probe) and not each.failure
-    }
+    values = {}
+    for each in results:
+        if isinstance(each.source, Probe) and not each.failure:
+            values[each.source] = re.sub(r" at 0x[\da-fA-F]+>", ">", str(each.value))
+    return values
 
 
 def _error(sheet: OwnSheet, cell: OwnCell, problem: str) -> CellError:

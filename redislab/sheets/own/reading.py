@@ -109,7 +109,7 @@ def _split(source: str, kind: str, role: Role) -> tuple[str, str]:
         visible = stub
     if kind != "code":
         # Jupyter doesn't show HTML comments, so their author takes them as hidden.
-        text, visible = (_CODE_OR_COMMENT.sub(r"\1", each) for each in (text, visible))
+        text, visible = _CODE_OR_COMMENT.sub(r"\1", text), _CODE_OR_COMMENT.sub(r"\1", visible)
     return text.strip("\n"), visible.strip("\n")
 
 
@@ -135,7 +135,7 @@ def _with_placeholders(path: Path, cell: OwnCell, variables: set[str]) -> OwnCel
             raise CellError(path, cell.number, cell.text, problem)
         return placeholder
 
-    text, visible = (_IN_BRACES.sub(spaced, each) for each in (cell.text, cell.visible))
+    text, visible = _IN_BRACES.sub(spaced, cell.text), _IN_BRACES.sub(spaced, cell.visible)
     return replace(cell, text=text, visible=visible)
 
 

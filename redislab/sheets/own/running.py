@@ -9,6 +9,7 @@ import ast
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
+from operator import itemgetter
 
 from redislab.sheets.own.variables import hidden_names, open_names, usage_of
 from redislab.sheets.own.written import Written
@@ -26,6 +27,9 @@ class Probe:
     expression: str
 
 
+type Step = OwnCell | Written | Probe
+
+
 @dataclass(frozen=True)
 class Result:
     """What came of one cell or probe.
@@ -38,7 +42,7 @@ class Result:
         clashes: The instructor's names that an answer's function uses for something else.
     """
 
-    source: OwnCell | Written | Probe
+    source: Step
     failure: CellFailure | None = None
     line: str = ""
     value: object = None
@@ -78,37 +82,30 @@ def run_cells(
     Raises:
         GraderError: The notebook could not be run.
     """
-    given = [(at, x) for at, x in enumerate(sheet.cells) if x.kind == "code" and not x.is_students]
-    placed: list[tuple[int, int, OwnCell | Written | Probe]] = [
-        *((each.place, 0, each) for each in probes),
-        *((at, 1, each) for at, each in given),
-        # A copy of a blank answer cell must not undo the answer.
-        *((each.place, 2 if each.is_unchanged else 3, each) for each in answers if each.is_code),
-    ]
-    placed.sort(key=lambda each: each[:2])
-    steps = [step for _, _, step in placed]
     setup = (
         f"from redislab.sheets import Sheet\nstudent, seed = {student!r}, {seed!r}\n"
         f'sheet = Sheet({sheet.name!r}, student=student, seed=seed, include="")'
     )
-    texts = [setup, *(_code(step, f"_result_{at}") for at, step in enumerate(steps, 1))]
+    steps, texts = _in_order(sheet, answers, probes), [setup]
     ours: dict[int, tuple[set[str], ...]] = {0: (set(), set(), set())}
-    ours |= {
-        at: (open_names(sheet, place), *_assigned_and_hidden(step))
-        for at, (place, _, step) in enumerate(placed, 1)
-        if not isinstance(step, Written)
-    }
+    for at, (place, step) in enumerate(steps, 1):
+        texts.append(_code(step, f"_result_{at}"))
+        if isinstance(step, OwnCell):
+            ours[at] = open_names(sheet, place), usage_of(step.text).replaced, hidden_names(step)
+        elif isinstance(step, Probe):
+            ours[at] = open_names(sheet, place), set(), set()
     work = Submission(sheet.path, tuple(texts), sheet.name, 1, student, seed)
     watched = {f"_result_{at}": "" for at in ours}
     results = []
     with running(work, watched, limits, givens=ours, chance=chance) as sandbox:
-        for at, step in enumerate(steps, 1):
-            failure = sandbox.problems.get(at)
-            values = [x.answer for x in sandbox.values.get(f"_result_{at}", ()) if x.cell == at]
-            if failure is None and at in ours and not values:
+        for at, (_, step) in enumerate(steps, 1):
+            failure, value, has_ended = sandbox.problems.get(at), None, False
+            for each in sandbox.values.get(f"_result_{at}", ()):
+                if each.cell == at:
+                    value, has_ended = each.answer, True
+            if failure is None and at in ours and not has_ended:
                 failure = CellFailure("it did not run to its end", is_environment_error=True)
             line = _failed_line(step, failure)
-            value = values[-1] if values else None
             results.append(Result(step, failure, line, value, sandbox.clashes.get(at, ())))
     return results
 
@@ -127,13 +124,21 @@ def lines_of(code: str) -> list[str]:
     return [line for each in parse(code).statements for line in ast.unparse(each.node).split("\n")]
 
 
-def _assigned_and_hidden(step: OwnCell | Probe) -> tuple[set[str], set[str]]:
-    if isinstance(step, Probe):
-        return set(), set()
-    return usage_of(step.text).replaced, hidden_names(step)
+def _in_order(
+    sheet: OwnSheet, answers: Sequence[Written], probes: Sequence[Probe]
+) -> list[tuple[int, Step]]:
+    """Return the steps with their places. At one place, the probes run first, and answers last."""
+    steps: list[tuple[int, Step]] = [(each.place, each) for each in probes]
+    for place, cell in enumerate(sheet.cells):
+        if cell.kind == "code" and not cell.is_students:
+            steps.append((place, cell))
+    # A copy of a blank answer cell must not undo the answer.
+    steps += [(each.place, each) for each in answers if each.is_code and each.is_unchanged]
+    steps += [(each.place, each) for each in answers if each.is_code and not each.is_unchanged]
+    return sorted(steps, key=itemgetter(0))
 
 
-def _code(step: OwnCell | Written | Probe, result: str) -> str:
+def _code(step: Step, result: str) -> str:
     """Return a step's code. The instructor's ends by setting the variable `result`."""
     if isinstance(step, Written):
         return step.text
@@ -146,7 +151,7 @@ def _code(step: OwnCell | Written | Probe, result: str) -> str:
     return "\n".join([*lines, f"{result} = None"])
 
 
-def _failed_line(step: OwnCell | Written | Probe, failure: CellFailure | None) -> str:
+def _failed_line(step: Step, failure: CellFailure | None) -> str:
     if failure is None or not isinstance(step, OwnCell) or failure.line < 1:
         return ""
     return "".join(lines_of(step.text)[failure.line - 1 : failure.line]).strip()

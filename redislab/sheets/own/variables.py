@@ -25,7 +25,9 @@ def open_names(sheet: OwnSheet, place: int) -> set[str]:
     """
     names: set[str] = set()
     by_functions: set[str] = set()
-    for cell in (each for each in sheet.cells[:place] if each.kind == "code"):
+    for cell in sheet.cells[:place]:
+        if cell.kind != "code":
+            continue
         usage = usage_of(cell.text)
         by_functions |= usage.assigned_by_functions
         if cell.is_students:
@@ -74,7 +76,9 @@ def check_variables(sheet: OwnSheet) -> None:
     only_in_solutions: set[str] = set()
     only_in_hidden_tests: set[str] = set()
     lasting = set(vars(builtins)) | {"student", "seed"}
-    for cell in (each for each in sheet.cells if each.kind == "code"):
+    for cell in sheet.cells:
+        if cell.kind != "code":
+            continue
         usage, problem = usage_of(cell.text), ""
         if taken := sorted((usage.bound | usage_of(cell.visible).bound) & reserved.keys()):
             problem = f"sets `{taken[0]}`, which is {reserved[taken[0]]}: use another name"

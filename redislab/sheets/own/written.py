@@ -35,12 +35,11 @@ def written_cells(sheet: OwnSheet, work: Submission) -> list[Written]:
     found, place = [], -1
     for cell in work.layout:
         index = _index_of(sheet, cell, place)
-        original = None if index is None else sheet.cells[index]
-        place = place if index is None else index
-        if original is None:
+        if index is None:
             if cell.text.strip() and cell.role not in {Role.GIVEN, Role.TEST}:
                 found.append(Written(place, cell.text, cell.is_code))
             continue
+        place, original = index, sheet.cells[index]
         is_unchanged = not is_answered(cell.text, work.fingerprints) or (
             not work.fingerprints and _is_as_handed_out(original, cell.text)
         )
