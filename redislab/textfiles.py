@@ -91,7 +91,8 @@ def decode_table(data: bytes, encoding: str | None) -> Text:
     if b"\0" in data:
         cells = [data]
     readings: dict[str, str] = {}
-    for each in _guesses(b"\n".join(cells), SAVED_ENCODINGS):
+    # Of code pages that agree on today's names, the commonest is the best to remember.
+    for each in ("cp1252", *_guesses(b"\n".join(cells), SAVED_ENCODINGS)):
         with suppress(UnicodeError):
             readings.setdefault(data.decode(each), each)
     # The first cells may be headings, so the question shows the last ones.

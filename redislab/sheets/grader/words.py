@@ -29,6 +29,7 @@ from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.archives import File
 
 COLUMNS = ("student", "name", "question", "of", "answer", "points", "reason", "text id")
+_NEEDED = ("points", "reason", "text id")
 _CELL_MAX = 30_000  # Excel takes 32,767 characters
 
 
@@ -51,8 +52,7 @@ class WordsTable:
         self._tables: list[DecisionTable] = []
         self._given: dict[str, _Given] = {}
         for each in self.paths:
-            needed = ("points", "reason", "text id")
-            table = DecisionTable(each, encoding, COLUMNS, needed=needed, key=["text id"])
+            table = DecisionTable(each, encoding, COLUMNS, needed=_NEEDED, key=["text id"])
             self._tables.append(table)
             problems = []
             for number in table.records:
@@ -124,7 +124,7 @@ class WordsTable:
             for number, cells in target.records.items():
                 if wanted.pop(cells["text id"], None) or cells["text id"] not in ours:
                     continue
-                written = map(clean, _in_order(ours[cells["text id"]], headings))
+                written = [clean(ours[cells["text id"]].get(name, "")) for name in headings]
                 if [*filter(None, written)] == [*filter(None, target.rows[number].cells)]:
                     unneeded.append(rows.pop(number))
         if not wanted and not unneeded:
@@ -133,7 +133,7 @@ class WordsTable:
         writer = csv.writer(out, delimiter=separator)
         writer.writerows(rows.values())
         for row in sorted(wanted.values(), key=lambda row: int(row["question"])):
-            writer.writerow(_in_order(row, headings))
+            writer.writerow([row.get(name, "") for name in headings])
         return out.getvalue().encode("utf-8-sig")
 
 
@@ -173,10 +173,6 @@ def _rows(versions: Iterable[Version]) -> dict[str, dict[str, str]]:
                 values = (student, name, number, mark.possible, as_prose(answer), "", "", text_id)
                 rows[text_id] = dict(zip(COLUMNS, map(str, values), strict=True))
     return rows
-
-
-def _in_order(row: dict[str, str], headings: Sequence[str]) -> list[str]:
-    return [row.get(heading, "") for heading in headings]
 
 
 def _text_id(grade: Grade, mark: Mark) -> str:

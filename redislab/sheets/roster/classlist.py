@@ -15,7 +15,7 @@ from redislab.sheets.roster.files import read_table
 from redislab.sheets.roster.headings import id_rank, is_known, normalize_heading
 from redislab.sheets.roster.platforms import Format, added_by_platform, participant_number
 from redislab.sheets.roster.rows import ValuePattern, non_student_reason
-from redislab.sheets.roster.table import ClassListError, Row, TableError
+from redislab.sheets.roster.table import ClassListError, Row
 from redislab.sheets.roster.workbook import UNCALCULATED
 from redislab.sheets.seeds import normalize_id, without_float_suffix
 
@@ -102,12 +102,9 @@ def read_roster(
         encoding: The encoding of a file that isn't Unicode.
 
     Raises:
-        ClassListError: The file is not a class list, or two rows have the same student.
+        TableError: The file is not a class list, or two rows have the same student.
     """
-    try:
-        file = read_table(path, encoding, is_known)
-    except TableError as problem:
-        raise ClassListError(problem) from None
+    file = read_table(path, encoding, is_known)
     if not file.sheets:
         raise ClassListError(f"{path} is empty")
     title, *others = file.sheets
@@ -159,21 +156,18 @@ def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) 
         raise ClassListError("it has headings but no students")
     used = {column for _, column in found}
     layout.ids = [at for at in dict.fromkeys(layout.ids) if at in used]
-    students = [
-        Student(_identifier(row, column), _name(row, layout), row.line, _aliases(row, layout))
-        for row, column in found
-    ]
+    students, remarks = [], []
+    for row, column in found:
+        identifier = _identifier(row, column)
+        students.append(Student(identifier, _name(row, layout), row.line, _aliases(row, layout)))
+        if column != layout.ids[0]:
+            remarks.append(
+                f"Row {row.line} has nothing in {layout.label(layout.ids[0])}, so its ID is"
+                f" {identifier} from {layout.label(column)}."
+            )
     _check_unique(students)
-    remarks = [
-        *(
-            f"Row {row.line} has nothing in {layout.label(layout.ids[0])}, so its ID is"
-            f" {_identifier(row, column)} from {layout.label(column)}."
-            for row, column in found
-            if column != layout.ids[0]
-        ),
-        *(f"Skipped row {row.line} ({reason}): {row}" for row, reason in skipped),
-        *layout.warnings,
-    ]
+    remarks += [f"Skipped row {row.line} ({reason}): {row}" for row, reason in skipped]
+    remarks += layout.warnings
     if damaged := [row for row in layout.rows if _has_lost_name(row, layout)]:
         more = f" and {len(damaged) - 1} more" if damaged[1:] else ""
         remarks.append(
@@ -247,24 +241,18 @@ def _aliases(row: Row, layout: Layout) -> tuple[str, ...]:
     values = [_identifier(row, at) for at in layout.identifiers]
     if layout.format is Format.MOODLE_WORKSHEET:
         values[0] = participant_number(values[0])
-    usable = (
-        each
-        for each in values
-        if normalize_heading(each) and not _SPREADSHEET_ERROR.fullmatch(each)
-    )
+    usable = (x for x in values if normalize_heading(x) and not _SPREADSHEET_ERROR.fullmatch(x))
     return tuple(dict.fromkeys(usable))
 
 
 def _with_unique_aliases(students: list[Student]) -> list[Student]:
     """Drop the aliases that repeat a student's ID, or that several students share."""
     counts = Counter(alias for each in students for alias in {*map(normalize_id, each.aliases)})
-    return [
-        replace(
-            each,
-            aliases=tuple(a for a in each.aliases if a != each.id and counts[normalize_id(a)] == 1),
-        )
-        for each in students
-    ]
+    unique = []
+    for each in students:
+        aliases = tuple(a for a in each.aliases if a != each.id and counts[normalize_id(a)] == 1)
+        unique.append(replace(each, aliases=aliases))
+    return unique
 
 
 def _check_unique(students: list[Student]) -> None:

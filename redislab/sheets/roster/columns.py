@@ -144,12 +144,8 @@ def _default_ids(layout: Layout, by_heading: list[int]) -> list[int]:
         )
     if names and not has_blank_ids and (_is_unique(layout.values(names[0])) or not by_values):
         return names
-    found = (
-        by_values
-        or layout.columns_with(
-            known.NAME_HEADINGS | known.LAST_NAME_HEADINGS | known.FIRST_NAME_HEADINGS
-        )[:1]
-    )
+    any_name = known.NAME_HEADINGS | known.LAST_NAME_HEADINGS | known.FIRST_NAME_HEADINGS
+    found = by_values or layout.columns_with(any_name)[:1]
     if not found:
         raise _no_id_column_error(layout.headings)
     return found
@@ -194,11 +190,8 @@ def _unnamed_id_column(layout: Layout) -> int:
     for at in searched:
         cells = [row.cell(at) for row in layout.rows]
         if all(re.search(r"\d", cell) for cell in cells) and _is_unique(cells):
-            is_id = not _holds_row_numbers(layout, at) and kind_of(cells[-1]) not in {
-                "date",
-                "decimal",
-            }
-            return at if is_id or not by_values else by_values[0]
+            is_other = _holds_row_numbers(layout, at) or kind_of(cells[-1]) in {"date", "decimal"}
+            return by_values[0] if is_other and by_values else at
     if by_values:
         return by_values[0]
     if min(len(row.cells) for row in layout.rows) == 1:
@@ -307,11 +300,8 @@ def _add_warnings(layout: Layout) -> None:
             if rank != 0 and _holds_row_numbers(layout, at)
         )
         names = layout.columns_with(known.NAME_AS_ID_HEADINGS)
-        if (
-            names
-            and not layout.columns_with(frozenset().union(*known.ID_HEADING_GROUPS[:4]))
-            and rank is not None
-        ):
+        has_usual_id = layout.columns_with(frozenset().union(*known.ID_HEADING_GROUPS[:4]))
+        if names and not has_usual_id and rank is not None:
             layout.warnings.append(
                 "If you handed out sheets that have names in place of these IDs, pass"
                 f" --id-column {names[0] + 1}."

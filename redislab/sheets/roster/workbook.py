@@ -23,9 +23,7 @@ _RESAVE_ADVICE = "open it in your spreadsheet program and save it as CSV or as a
 def worksheets(data: bytes) -> dict[str, list[Row]]:
     """Return the rows of each visible, nonempty worksheet, by title."""
     try:
-        _check_archive(data)
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # about styles and extensions, which don't matter here
+        with warnings.catch_warnings(action="ignore"):  # about styles and extensions
             return _read_worksheets(data)
     except TableError:
         raise
@@ -33,20 +31,15 @@ def worksheets(data: bytes) -> dict[str, list[Row]]:
         raise TableError(f"it is not a readable .xlsx workbook: {_RESAVE_ADVICE}") from failure
 
 
-def _check_archive(data: bytes) -> None:
-    """Raise TableError if a zip file is too large unpacked or is not an .xlsx workbook."""
+def _read_worksheets(data: bytes) -> dict[str, list[Row]]:
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         members = archive.infolist()
     # zipfile stops at a member's declared size, so an archive gains nothing by understating it.
     if sum(each.file_size for each in members) > UNPACKED_BYTES_MAX:
-        raise TableError(
-            f"it unpacks to more than {UNPACKED_BYTES_MAX // 10**6} MB, the limit for a table"
-        )
+        limit = UNPACKED_BYTES_MAX // 10**6
+        raise TableError(f"it unpacks to more than {limit} MB, the limit for a table")
     if not any(each.filename.startswith("xl/") for each in members):
         raise TableError(f"it is an archive or a document, not an .xlsx workbook: {_RESAVE_ADVICE}")
-
-
-def _read_worksheets(data: bytes) -> dict[str, list[Row]]:
     try:
         from openpyxl import load_workbook
     except ImportError:

@@ -12,7 +12,8 @@ import pytest
 from redislab.caching.eviction import command as cache_size
 from redislab.cli import main
 from redislab.sheets.cli import command as sheets
-from redislab.sheets.roster.classlist import ClassListError, read_roster
+from redislab.sheets.roster.classlist import read_roster
+from redislab.sheets.roster.table import TableError
 from redislab.sheets.submissions.submission import read
 from redislab.textfiles import EncodingError, decode, decode_table
 from tests.sheets.sample_submissions import notebook_json
@@ -89,6 +90,10 @@ def test_the_first_make_asks_and_the_course_remembers(make):
     assert make(WESTERN, "cp1252", "--encoding", "cp1252") == WESTERN
     joined = [*WESTERN, "Zoë Lefèvre"]
     assert make(joined, "cp1252") == joined
+
+
+def test_a_western_list_is_offered_the_encoding_that_also_reads_later_names(make):
+    assert choices(make(["Jörg Müller"], "cp1252"))["cp1252"] == "Jörg Müller"
 
 
 def test_a_later_option_replaces_a_wrong_answer(make):
@@ -176,7 +181,7 @@ def test_an_unknown_encoding_is_refused(capsys, name):
 def test_an_encoding_that_does_not_fit_is_refused_with_the_line(tmp_path):
     path = tmp_path / "class.csv"
     path.write_text("ID,Name\n1,Ann\n2,José\n", "cp1252")
-    with pytest.raises(ClassListError, match=r"class\.csv: line 3 is not valid gbk"):
+    with pytest.raises(TableError, match=r"class\.csv: line 3 is not valid gbk"):
         read_roster(path, encoding="gbk")
 
 

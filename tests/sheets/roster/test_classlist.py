@@ -2,7 +2,8 @@
 
 import pytest
 
-from redislab.sheets.roster.classlist import ClassListError, read_roster
+from redislab.sheets.roster.classlist import read_roster
+from redislab.sheets.roster.table import TableError
 from redislab.sheets.seeds import normalize_id, seed_of
 
 GERMAN_LIST = (
@@ -46,7 +47,7 @@ def test_class_lists_are_parsed_in_any_encoding_and_dialect(tmp_path, text, enco
 def test_invalid_class_list_error_names_the_row_and_the_cause(tmp_path, text, reason):
     path = tmp_path / "class.csv"
     path.write_text(text, encoding="utf-8")
-    with pytest.raises(ClassListError) as refusal:
+    with pytest.raises(TableError) as refusal:
         read_roster(path)
     assert reason in str(refusal.value)
 

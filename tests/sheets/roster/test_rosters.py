@@ -7,7 +7,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from redislab.sheets.roster.classlist import ClassListError, read_roster
+from redislab.sheets.roster.classlist import read_roster
+from redislab.sheets.roster.table import TableError
 from tests.sheets.roster.class_lists import students_in
 
 CANVAS_EXPORT = """\
@@ -160,7 +161,7 @@ def test_every_combination_of_title_table_and_footer_gives_the_same_students():
     for text in (a + b + c for a in TITLE_ROWS for b in STUDENT_TABLES for c in FOOTER_ROWS):
         try:
             found = ids_and_names(students_in(text))
-        except ClassListError as refusal:
+        except TableError as refusal:
             found = str(refusal)
         if found != TWO_STUDENTS:
             wrong[text] = found
@@ -272,7 +273,7 @@ def test_columns_are_chosen_by_heading_or_number(tmp_path, id_column, name_colum
     ],
 )
 def test_unusable_lists_are_refused_with_the_cause(tmp_path, content, options, reason):
-    with pytest.raises(ClassListError) as refusal:
+    with pytest.raises(TableError) as refusal:
         read_roster_text(tmp_path, content, **options)
     assert reason in str(refusal.value)
 
@@ -319,7 +320,7 @@ SAMPLE_CELLS = [
 def test_any_table_gives_distinct_students_or_a_class_list_error(lines):
     try:
         ids = [each.id for each in students_in("\n".join(lines))]
-    except ClassListError:
+    except TableError:
         return
     assert ids
     assert all(ids)

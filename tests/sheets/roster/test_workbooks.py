@@ -8,7 +8,8 @@ import openpyxl
 import pytest
 
 from redislab.sheets.grader.gradebook import export
-from redislab.sheets.roster.classlist import ClassListError, read_roster
+from redislab.sheets.roster.classlist import read_roster
+from redislab.sheets.roster.table import TableError
 
 
 def make_workbook(*rows):
@@ -96,15 +97,15 @@ def test_a_chosen_column_decides_which_worksheet_is_read(tmp_path):
 
 def test_a_single_worksheet_is_named_only_in_an_error(tmp_path):
     assert read_roster(saved(tmp_path, workbook_of(["IDs"]))).remarks == ()
-    with pytest.raises(ClassListError, match='worksheet "No students": it has headings but no'):
+    with pytest.raises(TableError, match='worksheet "No students": it has headings but no'):
         read_roster(saved(tmp_path, workbook_of(["No students"])))
-    with pytest.raises(ClassListError, match="is empty"):
+    with pytest.raises(TableError, match="is empty"):
         read_roster(saved(tmp_path, workbook_of([])))
 
 
 def test_a_formula_gives_its_stored_result_and_is_refused_without_one(tmp_path):
     book = make_workbook(["ID", "Email"], ["=70000+1", "ida@example.edu"])
-    with pytest.raises(ClassListError, match="row 2: the ID is a formula without a stored result"):
+    with pytest.raises(TableError, match="row 2: the ID is a formula without a stored result"):
         read_roster(saved(tmp_path, book))
     path = saved(tmp_path, book, (b"</f><v />", b"</f><v>70001</v>"))
     assert read_roster(path).students[0].id == "70001"
@@ -126,14 +127,14 @@ def test_a_wrong_declared_size_loses_no_student(tmp_path):
     ids=["digits", "broken", "bomb", "gap"],
 )
 def test_unusable_workbooks_are_refused(tmp_path, old, new, reason):
-    with pytest.raises(ClassListError, match=reason):
+    with pytest.raises(TableError, match=reason):
         read_roster(saved(tmp_path, make_workbook(["ID"], [7]), (old, new)))
 
 
 def test_missing_openpyxl_error_suggests_installing_it(tmp_path, monkeypatch):
     path = saved(tmp_path, make_workbook(["ID"], [7]))
     monkeypatch.setitem(sys.modules, "openpyxl", None)
-    with pytest.raises(ClassListError, match="pip install openpyxl"):
+    with pytest.raises(TableError, match="pip install openpyxl"):
         read_roster(path)
 
 
