@@ -93,7 +93,7 @@ class GradeFiles:
                     changed[path] = data
             elif path and outputs.is_own(path):
                 changed[path] = b""
-        outputs.check(changed)
+        outputs.check(x for x in changed if not x.is_file() or x.read_bytes() != changed[x])
         return changed
 
     def _write_moodle_zip(self, moodle: MoodleZip, outcome: Outcome) -> None:

@@ -81,8 +81,14 @@ def finalize_grades(
             grade, rows = _with_warnings(grade, overrides, batch, own, texts)
         grade = _with_open_holds(set_points(grade, rows, questions), own)
         grade = grade.held_for(*(x.text for x in flags if x.hold == "even if decided"))
-        if grade.marks or grade.held or grade.override is not None:
-            final.append(add_points(grade, rows, questions))
+        added = add_points(grade, rows, questions)
+        if (
+            grade.marks
+            or grade.held
+            or grade.override is not None
+            or (missing_zero and added.points)
+        ):
+            final.append(added)
         else:
             final.append(replace(grade, is_missing=True, has_points=missing_zero))
     return final

@@ -316,7 +316,7 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
 def test_synthetic_class_gets_the_expected_grades(folder, capfd):
     outcome = benchmark.run(folder, len(benchmark.STUDENT_ROLES), "5")
     assert outcome.mismatches == []
-    assert list(outcome.found.values()).count(None) == 3
-    assert len(set(outcome.found.values())) > 3
+    assert list(outcome.found.values()).count(None) == 4  # one handed in nothing
+    assert len(set(outcome.found.values()) - {None}) > 1
     assert outcome.output.partition("Needs your attention:")[2].count("has no grade yet") == 3
     assert "6 of 6 graded" in capfd.readouterr().err

@@ -278,7 +278,8 @@ def test_one_grader_serves_a_class_that_mixes_languages(tmp_path, monkeypatch, c
         shutil.rmtree("hand-ins", ignore_errors=True)  # or the first would be another version
         options = ["--key", COURSE_KEY, "--out", "grades.csv", "--jobs", "1"]
         assert main(["grade", "sheet.ipynb", *options]) == 0
-        results[language] = capsys.readouterr().out, (tmp_path / "grades.csv").read_bytes()
+        texts = capsys.readouterr().out, (tmp_path / "grades.csv").read_text("utf-8")
+        results[language] = [re.sub(r"sheet-\w{6}\.ipynb", "FILE", each) for each in texts]
     assert results["zh"] == results["en"]
     assert "NEEDS REVIEW" in results["zh"][0]
     page = (tmp_path / "feedback" / "sheet-1-4711.html").read_text(encoding="utf-8")

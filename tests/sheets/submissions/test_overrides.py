@@ -45,6 +45,7 @@ def overrides_of(folder, *rows):
         (["41,5,,-1,,Late", "41,5,,,,Bonus,+0.5", "42,5,,,,Settles nothing,1"], [1.5, None, None]),
         (["41,5,,\u22125,,Very late", "42,5,,14,,Oral", "42,5,,,,Bonus,3"], [0, 15, None]),
         (["41,5,2,,,Half right,1", "41,5,1,,,Not above the maximum,1"], [3, None, None]),
+        ([f"nobody,5,,,{moodle_path('Cyril', 3)},A test", "43,5,,,,Bonus,1"], [2, None, 1]),
         (["99,5,,1,,Has left", "99,5,,,gone.ipynb,Has left"], [2, None, None]),
         (["42,5,2,1,,One question does not settle a conflict"], [2, None, None]),
         (["41,3,,9,,Another sheet", "43,3,,,gone.ipynb,Another sheet"], [2, None, None]),
