@@ -135,7 +135,7 @@ class _Course:
         if not source.is_dir() and moodle_zips:
             raise ValueError(f"{source} has the files for the students: name the hand-ins")
         ours = [*self.inputs, *files.paths, *moodle_zips, *filter(None, [options.moodle_zip])]
-        ours += [*self.hand_ins.root.glob(".*"), self.hand_ins.root / upgrade.LIST_FILE, *folders]
+        ours += folders
         names_student = Directory(self.students, self.platform).names_student
         found = collect(source, names_student, ours, options.encoding, copies, self.hand_ins.parsed)
         sheets = [file.name for file in found if file.work]

@@ -21,7 +21,7 @@ from redislab.sheets.submissions.hand_ins import HandIns
 from redislab.sheets.submissions.records import Task
 
 OLD_STORE = "course-store"
-LIST_FILE = "converted.txt"
+_LIST_FILE = "converted.txt"
 _RECORD_FILE = ".redislab-grades.json"
 _HEADING = "These old files were converted for the key in brackets. They aren't read again."
 _DOUBT = "Needs review by the instructor: "  # how version 2.0 marks a doubt
@@ -37,7 +37,7 @@ def convert(hand_ins: HandIns, key_id: str, results: Path | None) -> list[Path]:
     Raises:
         ValueError: One of them is damaged.
     """
-    home, listing = hand_ins.root.parent, hand_ins.root / LIST_FILE
+    home, listing = hand_ins.root.parent, hand_ins.root / _LIST_FILE
     store = home / OLD_STORE / key_id
     lines = listing.read_text("utf-8").splitlines() if listing.exists() else [_HEADING]
     paths = [*store.glob("sheet-*.json"), *home.glob(f"*/{_RECORD_FILE}")]

@@ -59,7 +59,7 @@ _UNSUPPORTED_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".tgz", ".bz2", ".xz")
 _LITTER = (
     *("__macosx", ".ds_store", "._*", ".localized", ".spotlight-v100", ".fseventsd", ".trash*"),
     *("thumbs.db", "desktop.ini", ".directory", "__pycache__", ".ipynb_checkpoints", ".git"),
-    *(".gitignore", ".redislab-*"),
+    *(".gitignore", ".redislab-*", "*.about", ".cache", ".lock", "converted.txt"),
 )
 # A zip file does not record the code page of its names. The first is the format's own default.
 _CODE_PAGES = (

@@ -77,14 +77,13 @@ class HandIns:
         folder = self.root / f"sheet-{sheet}"
         if not folder.is_dir():
             return []
-        paths = sorted(folder.rglob("[!.]*.about"))
         found = {}
-        for file in collect(folder, ignore=paths, parsed=self.parsed):
+        for file in collect(folder, parsed=self.parsed):
             found[folder.joinpath(*file.parts)] = file
         files = []
         beside: dict[Path, list[File]] = defaultdict(list)
         left_behind: dict[str, list[File]] = defaultdict(list)
-        for path in paths:
+        for path in sorted(folder.rglob("[!.]*.about")):
             origin = _read_about(path, sheet)
             # macOS may store names in another form than the one that `collect` returns.
             name = unicodedata.normalize("NFC", str(path.relative_to(folder)))

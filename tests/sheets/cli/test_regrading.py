@@ -204,6 +204,13 @@ class TestFolder:
         assert "unknown which is the last" in grade("hand-ins")
         assert (points(), len(stored())) == (["", "1", ""], 3)
 
+    def test_another_copy_can_be_given_like_a_download(self, grade):
+        grade("in")
+        Path("hand-ins").rename("other")
+        grade("late")
+        assert "Nothing needs your attention" in grade("other")
+        assert points() == ["2", "1", ""]
+
     def test_an_unassigned_file_is_matched_once_its_student_is_listed(self, grade):
         hand_in("in", "44", "worth 1")
         assert "no student '44'" in grade("in")
