@@ -10,6 +10,7 @@ import re
 import unicodedata
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Literal
 
 from redislab.sheets.grader.grades import as_text
 from redislab.sheets.roster.classlist import ClassListError, Roster, Student
@@ -130,22 +131,22 @@ class _Draft:
         by_line = {row.line: row for row in self.layout.rows}
         self.rows = {each: by_line[each.row] for each in roster.students}
         self.column = _grade_column(self.layout, item, choice)
-        self.heading = item if self.column is None else self.layout.heading(self.column) or item
+        self.heading = item
         self.notes: list[str] = []
         if self.column is not None:
+            self.heading = self.layout.heading(self.column) or item
             self.notes.append(f"Filled in {self.layout.label(self.column)}.")
             return
         self.notes.append(f'Added the column "{item}", because the class list has none for it.')
-        self.notes.extend(
-            f'If "{heading}" is this sheet, pass --gradebook-column {at + 1}.'
-            for at, heading in enumerate(self.layout.headings)
-            if _tokens(item) in _tokens(heading)
-        )
+        for at, heading in enumerate(self.layout.headings, 1):
+            if _tokens(item) in _tokens(heading):
+                self.notes.append(f'If "{heading}" is this sheet, pass --gradebook-column {at}.')
 
     def grades(self, maximum: float | None = None) -> dict[Student, str]:
         """Return the cells that change, scaled to the platform's `maximum` if it has one."""
-        factor = maximum / self.possible if maximum and self.possible else 1
-        if factor != 1:
+        factor = 1.0
+        if maximum and self.possible and maximum != self.possible:
+            factor = maximum / self.possible
             self.notes.append(
                 f"The sheet has {self.possible:g} points and the gradebook's maximum is"
                 f" {maximum:g}, so the points are scaled: {self.possible:g} becomes {maximum:g}."
@@ -234,7 +235,6 @@ def _export_canvas(draft: _Draft) -> bytes:
 
 def _export_moodle_grades(draft: _Draft) -> bytes:
     layout = draft.layout
-    identity = draft.identity_columns()
     emails = layout.columns_with(ALL_EMAIL_HEADINGS)
     # Moodle matches users by one field, and an ID number is optional.
     key = min(
@@ -242,7 +242,7 @@ def _export_moodle_grades(draft: _Draft) -> bytes:
     )
     # With this column, Moodle refuses to overwrite grades that changed after the export.
     exported = export_time_column(layout.headings, list(draft.rows.values()))
-    columns = [*identity, None, *([] if exported is None else [exported])]
+    columns = [*draft.identity_columns(), None]
     grades, unmatched = draft.grades(), draft.students_without(key)
     draft.note(f'Moodle cannot match students without "{layout.heading(key)}"', unmatched)
     for student in unmatched:
@@ -257,6 +257,7 @@ def _export_moodle_grades(draft: _Draft) -> bytes:
         ),
     ]
     if exported is not None:
+        columns.append(exported)
         draft.notes.append(
             "Moodle refuses the file if one of these grades changed after the export, as it has"
             " when you regrade: export again, or check Force import."
@@ -280,12 +281,12 @@ def _export_moodle_worksheet(draft: _Draft) -> bytes:
     # Moodle needs "Last modified (grade)". Feedback follows it, and would be imported too.
     dates = [at for at, each in enumerate(layout.headings) if each.endswith((")", "\uff09"))]
     end = max(dates[-1], beside) + 1 if dates else len(layout.headings)
-    columns = [
-        None if at == draft.column else at
-        for at in range(max(end, draft.column + 1))
-        if at == draft.column
-        or not _FREE_TEXT_HEADING.search(normalize_heading(layout.heading(at)))
-    ]
+    columns: list[int | None] = []
+    for at in range(max(end, draft.column + 1)):
+        if at == draft.column:
+            columns.append(None)
+        elif not _FREE_TEXT_HEADING.search(normalize_heading(layout.heading(at))):
+            columns.append(at)
     grades = draft.grades(maximum)
     table = draft.table(columns, grades)
     # Moodle's importer tests the parsed number for truth, so no spelling of 0 gets through.
@@ -321,7 +322,7 @@ def _export_blackboard(draft: _Draft) -> bytes:
         )
     elif not maximum:
         draft.notes.append(_unknown_maximum_note(draft))
-    return _csv(table, quote_all=True)
+    return _csv(table, quoting=csv.QUOTE_ALL)
 
 
 def _export_plain(draft: _Draft) -> bytes:
@@ -358,11 +359,10 @@ def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
         return found[0]
     by_name = not (choice or "").strip().isdecimal() and choice not in layout.headings
     target = _tokens(choice or item)
-    found = [
-        at
-        for at, heading in enumerate(layout.headings)
-        if by_name and at not in reserved and target in _item_names(heading, layout.format)
-    ]
+    found = []
+    for at, heading in enumerate(layout.headings):
+        if by_name and at not in reserved and target in _item_names(heading, layout.format):
+            found.append(at)
     if len(found) > 1:
         listed = " and ".join(map(layout.label, found))
         raise ClassListError(f'{listed} could each be "{choice or item}": use --gradebook-column')
@@ -427,10 +427,12 @@ def _escape_formula(cell: str) -> str:
     return f"'{cell}" if is_formula else cell
 
 
-def _csv(rows: Iterable[Sequence[str]], *, separator: str = ",", quote_all: bool = False) -> bytes:
+def _csv(
+    rows: Iterable[Sequence[str]],
+    *,
+    separator: str = ",",
+    quoting: Literal[0, 1] = csv.QUOTE_MINIMAL,
+) -> bytes:
     out = io.StringIO()
-    writer = csv.writer(
-        out, delimiter=separator, quoting=csv.QUOTE_ALL if quote_all else csv.QUOTE_MINIMAL
-    )
-    writer.writerows(rows)
+    csv.writer(out, delimiter=separator, quoting=quoting).writerows(rows)
     return out.getvalue().encode()
