@@ -232,7 +232,7 @@ def test_every_run_of_a_term_agrees_with_the_model(handout, notebooks, tmp_path_
         max_examples=terms,
         suppress_health_check=list(HealthCheck),
         deadline=None,
-        phases=[Phase.generate],
+        phases=[Phase.generate],  # shrinking a term takes minutes
     )
     @given(UPLOADS, st.lists(st.tuples(STEPS, OPTIONS), min_size=4, max_size=8))
     def play(first, steps):
