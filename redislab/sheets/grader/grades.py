@@ -3,15 +3,16 @@
 import csv
 import io
 import re
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
-from redislab.sheets.grader.marks import Grade, Mark, Note
+from redislab.sheets.grader.marks import Grade
 from redislab.sheets.submissions.file_names import safe_filename
 
 NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
 """Marks a grade that stays out of the gradebook."""
+
+type _Row = list[str | float | None]
 
 
 def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False) -> str:
@@ -25,115 +26,105 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
             grade that needs review. Otherwise, text that a spreadsheet would evaluate or strip of
             leading zeros is escaped.
     """
-    max_questions = max((len(grade.marks) for grade in grades), default=0)
-    point = "," if separator == ";" else "."
-    escape = str if plain else as_text
-    out = io.StringIO()
-    writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
-    question_headings = [f"question {number}" for number in range(1, max_questions + 1)]
-    writer.writerow(
-        ["student", "name", "sheet", "points", "of", *question_headings, "file", "notes"]
-    )
+    count = max((len(grade.marks) for grade in grades), default=0)
+    questions = [f"question {number}" for number in range(1, count + 1)]
+    rows: list[_Row] = [["student", "name", "sheet", "points", "of", *questions, "file", "notes"]]
     for grade in grades:
-        numbers = [grade.points, grade.possible, *(mark.points for mark in grade.marks)]
-        shown = [f"{number:g}".replace(".", point) for number in numbers]
-        if not grade.is_final and (plain or not grade.marks):
-            shown = ["", shown[1]]
-        blank = [""] * (max_questions + 2 - len(shown))
-        identity = (escape(grade.student.id), escape(grade.student.name), grade.sheet)
-        notes = notes_for_instructor(grade)
-        if not plain and as_text(notes).startswith("="):  # escaping costs the line breaks
-            notes = as_text(notes)
-        writer.writerow([*identity, *shown, *blank, grade.file, notes])
-    return out.getvalue()
+        total = None
+        points: _Row = [None] * count
+        if grade.is_final or (grade.marks and not plain):
+            total = grade.points
+            points[: len(grade.marks)] = [mark.points for mark in grade.marks]
+        student, name, notes = grade.student.id, grade.student.name, notes_for_instructor(grade)
+        if not plain:
+            student, name = as_text(student), as_text(name)
+            if as_text(notes).startswith("="):  # escaping costs the line breaks
+                notes = as_text(notes)
+        rows.append([student, name, grade.sheet, total, grade.possible, *points, grade.file, notes])
+    return _csv(rows, separator)
 
 
 def notes_for_instructor(grade: Grade) -> str:
     """Return everything that is noted about a grade, an item per line, with the decisions first."""
-    marked = [f"{NEEDS_REVIEW_MARKER}: {each}" for each in decisions(grade)]
-    others = _items((*grade.remarks, *grade.notes))
-    return "\n".join([*marked, *(each for each in others if each not in decisions(grade))])
+    lines = {each: f"{NEEDS_REVIEW_MARKER}: {each}" for each in decisions(grade)}
+    for note in (*grade.remarks, *grade.notes):
+        text = " ".join(note.text.split())
+        lines.setdefault(text, text)
+    return "\n".join(lines.values())
 
 
 def decisions(grade: Grade) -> list[str]:
     """Return what the instructor has to decide before a grade is final, each on one line."""
-    return _items(grade.holds)
+    return list(dict.fromkeys(" ".join(each.text.split()) for each in grade.holds))
 
 
-def _items(notes: Iterable[Note]) -> list[str]:
-    return list(dict.fromkeys(" ".join(each.text.split()) for each in notes))
-
-
-@dataclass(frozen=True)
+@dataclass
 class QuestionResult:
-    """Class statistics for one question. The last five fields count students.
-
-    Those whose answer is not final are only in `review`. Without any others, `mean` is None.
-    """
+    """Class statistics for one question. Students whose answer isn't final are only in `review`."""
 
     sheet: str
     number: int
     question: str
     possible: int
-    mean: float | None
-    full: int
-    partial: int
-    zero: int
-    blank: int
-    review: int
+    total: float = 0
+    full: int = 0
+    partial: int = 0
+    zero: int = 0
+    blank: int = 0
+    review: int = 0
+
+    @property
+    def mean(self) -> float | None:
+        """The mean of the final points, if there are any."""
+        count = self.full + self.partial + self.zero + self.blank
+        return round(self.total / count, 2) if count else None
 
 
 def by_question(grades: Sequence[Grade]) -> list[QuestionResult]:
     """Summarize each question over the students whose answer to it is final."""
-    groups: dict[tuple[str, int, str, int], list[Mark]] = {}
-    to_review: Counter[tuple[str, int, str, int]] = Counter()
+    results: dict[tuple[str, int, str, int], QuestionResult] = {}
     for grade in grades:
         for number, mark in enumerate(grade.marks, 1):
-            question = (grade.sheet, number, mark.question, mark.possible)
-            final = groups.setdefault(question, [])
+            key = (grade.sheet, number, mark.question, mark.possible)
+            result = results.setdefault(key, QuestionResult(*key))
             if mark.question in grade.open_questions:
-                to_review[question] += 1
-            else:
-                final.append(mark)
-    return [
-        QuestionResult(
-            *question,
-            mean=round(sum(mark.points for mark in marks) / len(marks), 2) if marks else None,
-            full=sum(mark.points == mark.possible for mark in marks),
-            partial=sum(0 < mark.points < mark.possible for mark in marks),
-            zero=sum(not mark.points and bool(mark.answer) for mark in marks),
-            blank=sum(not mark.points and not mark.answer for mark in marks),
-            review=to_review[question],
-        )
-        for question, marks in sorted(groups.items())
-    ]
+                result.review += 1
+                continue
+            result.total += mark.points
+            result.full += mark.points == mark.possible
+            result.partial += 0 < mark.points < mark.possible
+            result.zero += not mark.points and bool(mark.answer)
+            result.blank += not mark.points and not mark.answer
+    return [results[key] for key in sorted(results)]
 
 
 def question_table(results: Sequence[QuestionResult], *, separator: str = ",") -> str:
     """Return the results per question as CSV, with numbers as in `table`."""
-    out = io.StringIO()
-    writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
     counted = ("full", "partial", "zero", "blank", "review")
-    writer.writerow(["sheet", "question", "name", "mean", "of", *counted])
-    point = "," if separator == ";" else "."
+    rows: list[_Row] = [["sheet", "question", "name", "mean", "of", *counted]]
     for each in results:
-        mean = "" if each.mean is None else f"{each.mean:g}".replace(".", point)
-        counts = (getattr(each, name) for name in counted)
-        writer.writerow([each.sheet, each.number, each.question, mean, each.possible, *counts])
-    return out.getvalue()
+        counts = (each.full, each.partial, each.zero, each.blank, each.review)
+        rows.append([each.sheet, each.number, each.question, each.mean, each.possible, *counts])
+    return _csv(rows, separator)
 
 
 def failed_tests_table(grades: Sequence[Grade], *, separator: str = ",") -> str:
     """Return a CSV row for each of the instructor's tests that a student's answer didn't pass."""
-    out = io.StringIO()
-    writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
-    writer.writerow(["student", "name", "question", "test", "line", "message"])
+    rows: list[_Row] = [["student", "name", "question", "test", "line", "message"]]
     for grade in grades:
         identity = (as_text(grade.student.id), as_text(grade.student.name))
         for number, mark in enumerate(grade.marks, 1):
             for test in mark.failed_tests:
                 texts = map(as_prose, (test.cell, test.line, test.message))
-                writer.writerow([*identity, number, *texts])
+                rows.append([*identity, number, *texts])
+    return _csv(rows, separator)
+
+
+def _csv(rows: list[_Row], separator: str) -> str:
+    out, point = io.StringIO(), "," if separator == ";" else "."
+    for row in rows:
+        cells = [f"{x:g}".replace(".", point) if isinstance(x, float) else x for x in row]
+        csv.writer(out, delimiter=separator).writerow(cells)
     return out.getvalue()
 
 

@@ -80,7 +80,9 @@ def finalize_grades(
             texts = (rewritten or {}).get(normalize_id(student.id), ())
             grade, rows = _with_warnings(grade, overrides, batch, own, texts)
         grade = _with_open_holds(set_points(grade, rows, questions), own)
-        grade = grade.held_for(*(x.text for x in flags if x.hold == "even if decided"))
+        for flag in flags:
+            if flag.hold == "even if decided":
+                grade = grade.held_for(flag.text)
         added = add_points(grade, rows, questions)
         if (
             grade.marks
@@ -127,10 +129,14 @@ def _before_overrides(blank: Grade, versions: list[Version], flags: Sequence[Fla
 
 def _candidates(versions: list[Version], flags: Sequence[Flag]) -> tuple[str, ...]:
     """Return a student's files that may be the last: the damaged ones, and then the readable."""
-    names = [flag.file for flag in flags if flag.file and flag.hold == "if not full"]
-    by_answers = {each.grade.marks: each.grade.file for each in versions if not each.replaced}
-    names += by_answers.values()
-    return tuple(dict.fromkeys(names or [flag.file for flag in flags if flag.file][:1]))
+    files: dict[object, str] = {}
+    for flag in flags:
+        if flag.file and flag.hold == "if not full":
+            files[flag.file] = flag.file
+    for version in versions:
+        if not version.replaced:
+            files[version.grade.marks] = version.grade.file
+    return tuple(files.values() or [flag.file for flag in flags if flag.file][:1])
 
 
 def _with_warnings(
@@ -191,13 +197,16 @@ def _with_open_holds(grade: Grade, versions: list[Version]) -> Grade:
         holds, remarks = [], remarks + holds
     # A hold says that the points may be too high, and a doubt that they may be too low.
     may_be_higher = grade.override is not None or grade.points < grade.possible
+    current = []
     for version in versions:
-        notes = list(version.grade.holds)
-        if may_be_higher and not version.replaced:
-            notes += [note for note in version.grade.notes if note.is_doubt]
-        prefix = "" if version.grade.file == grade.file else f"{version.grade.file}: "
-        holds += [Note(prefix + x.text, x.question) for x in notes if x.question not in settled]
-    current = [each.grade for each in versions if not each.replaced]
+        own = version.grade
+        prefix = "" if own.file == grade.file else f"{own.file}: "
+        for note in (*own.holds, *own.notes):
+            is_open_doubt = note.is_doubt and may_be_higher and not version.replaced
+            if (note in own.holds or is_open_doubt) and note.question not in settled:
+                holds.append(Note(prefix + note.text, note.question))
+        if not version.replaced:
+            current.append(own)
     disputed = _disputed_questions(current, settled)
     unsettled = disputed | {each.question for each in holds}
     if "" in unsettled:  # a hold without a question, such as whose file it is, concerns them all
