@@ -56,7 +56,7 @@ LAST_NAMES = (
 )
 
 Points = Mapping[str, float | None]
-"""Points by student ID. None is an empty cell in the gradebook."""
+"""Points by student ID. None is a student whom the gradebook's import leaves out."""
 
 
 @dataclass(frozen=True)
@@ -106,7 +106,7 @@ def run(folder: Path, students: int, sheet: str) -> GradingResult:
         seconds.append(time.perf_counter() - start)
     with (folder / "import.csv").open(encoding="utf-8-sig", newline="") as file:
         cells = {row["ID number"]: row[_gradebook_column(sheet)] for row in csv.DictReader(file)}
-    found = {student: None if cell in {"", "-"} else float(cell) for student, cell in cells.items()}
+    found = dict.fromkeys(expected) | {student: float(cell) for student, cell in cells.items()}
     return GradingResult(
         expected, found, seconds[0], seconds[1], done.stdout.decode(errors="replace")
     )
@@ -133,7 +133,7 @@ def generate_class(folder: Path, students: int, sheet_name: str) -> Points:
         )
         sheet = Sheet(sheet_name, student=student, seed=seed_of(COURSE_KEY, sheet_name, student))
         if role == "nothing":
-            expected[student] = 0
+            expected[student] = None
         elif role == "copier":
             download[f"{prefix}sheet.ipynb"], expected[student] = copied, None
         elif role == "damaged":
@@ -220,7 +220,8 @@ def main() -> int:
     print(outcome.output, *outcome.mismatches, sep="\n")
     print(
         f"{options.students} students graded in {outcome.seconds:.1f} s, and again in"
-        f" {outcome.seconds_again:.1f} s; {len(outcome.mismatches)} grades differ from the plan"
+        f" {outcome.seconds_again:.1f} s ({outcome.seconds_again / outcome.seconds:.2f} of that);"
+        f" {len(outcome.mismatches)} grades differ from the plan"
     )
     return 1 if outcome.mismatches else 0
 
