@@ -21,15 +21,13 @@ class CatalogEntry:
     Attributes:
         name: The name used on the command line.
         title: The topic.
-        file: The name of the source notebook, without the extension.
-        module: The module below `redislab.sheets` that defines the questions.
+        file: The name of the source notebook, and of each edition's module with the questions.
         editions: The question names of each edition, in order.
     """
 
     name: str
     title: str
     file: str
-    module: str
     editions: tuple[tuple[str, ...], ...]
 
     @property
@@ -80,8 +78,10 @@ class CatalogEntry:
                 f"sheet {self.name} has no edition {number} in this version of redislab,"
                 f" which supports 1 to {self.edition}: upgrade redislab"
             )
-        module = import_module(f"redislab.sheets.edition{number}.{self.module}")
-        by_name = {each.name: each for each in vars(module).values() if isinstance(each, Question)}
+        by_name: dict[str, Question] = {}
+        for edition_so_far in range(1, number + 1):  # a later edition has only what it changes
+            module = import_module(f"redislab.sheets.edition{edition_so_far}.{self.file}")
+            by_name |= {x.name: x for x in vars(module).values() if isinstance(x, Question)}
         return tuple(by_name[name] for name in self.editions[number - 1])
 
     def points(self, edition: int | None = None) -> dict[str, int]:
@@ -100,20 +100,17 @@ SHEETS = {
             "1",
             "Measure",
             "measure",
-            "measure",
             (("request", "received", "memory", "clients", "pipeline", "cache"),) * 2,
         ),
         CatalogEntry(
             "2",
             "Replicate",
             "replicate",
-            "replicate",
             (("broken", "backlog", "heir", "waiting", "rescue", "basket"),) * 2,
         ),
         CatalogEntry(
             "3",
             "Sentinel",
-            "sentinel",
             "sentinel",
             (("died", "partition", "acknowledged", "patience", "survivor", "watcher", "drill"),)
             * 2,
@@ -122,13 +119,11 @@ SHEETS = {
             "4",
             "Cluster",
             "cluster",
-            "cluster",
             (("served", "together", "deaths", "stranded", "router", "partial"),) * 2,
         ),
         CatalogEntry(
             "5",
             "Shard",
-            "shard",
             "shard",
             (("remapped", "joined", "owner", "burden", "ejected", "pool"),) * 2,
         ),
@@ -136,20 +131,17 @@ SHEETS = {
             "6",
             "Choose",
             "choose",
-            "choose",
             (("cheapest", "backups", "copies", "machine", "smallest", "limit"),) * 2,
         ),
         CatalogEntry(
             "7",
             "Cache",
             "cache",
-            "cache",
             (("burst", "bloom", "hits", "overlap", "races", "stampede", "missing"),),
         ),
         CatalogEntry(
             "final",
             "Chapters 1 to 4",
-            "final",
             "final",
             (("symptom", "lag", "unreachable", "partition", "payments", "durable"),) * 2,
         ),

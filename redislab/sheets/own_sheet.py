@@ -122,6 +122,11 @@ class OwnSheet(Selection):
         """Whether any of the instructor's questions is graded by its tests."""
         return not all(each.is_in_words for each in self.own)
 
+    @property
+    def in_words(self) -> set[str]:
+        """The names of the questions that the instructor grades by hand."""
+        return {each.name for each in self.own if each.is_in_words}
+
     def points(self, edition: int | None = None) -> dict[str, int]:
         """Return the points of the included questions, and then of the instructor's."""
         return super().points(edition) | {each.name: each.points for each in self.own}

@@ -83,7 +83,7 @@ def select(name: str, include: str | Iterable[str]) -> Selection:
     except ValueError:
         text = include if isinstance(include, str) else ", ".join(map(str, include))
         references = _references(text)
-        return Selection(short, name, "", "", (tuple(x.name for x in references),), references)
+        return Selection(short, name, "", (tuple(x.name for x in references),), references)
     raise ValueError(
         f'{name!r} is a name of our sheet {ours.name}: call yours something else, such as "week-5"'
     )

@@ -20,9 +20,7 @@ from redis.backoff import NoBackoff
 from redislab import redis_adapter
 from redislab.i18n import tr
 from redislab.sheets.bridge.messages import (
-    ChannelError,
     GraderError,
-    JsonChannel,
     LimitExceededError,
     Message,
     describe_error,
@@ -32,16 +30,6 @@ from redislab.sheets.bridge.messages import (
 from redislab.sheets.bridge.standins import CLIENT_OPTIONS, call
 from redislab.worlds.sim.client import BlockingSocket
 from redislab.worlds.sim.loop import SimLoop
-
-__all__ = [
-    "ChannelError",
-    "Host",
-    "JsonChannel",
-    "LimitExceededError",
-    "RemoteFunction",
-    "describe_error",
-    "run_program",
-]
 
 SECONDS_MAX = 300.0
 """The simulated seconds that one call of a student's function may take."""
@@ -76,7 +64,6 @@ def run_program(
     program: Callable[..., Any],
     *arguments: Any,
     sleep: Callable[[float], None],
-    now: Callable[[], float] | None = None,
     is_application: bool = False,
 ) -> None:
     """Run a student's function on the lab's clock.
@@ -85,9 +72,8 @@ def run_program(
         program: The student's function.
         arguments: Plain data, functions, iterators, and blocking clients of a simulated lab. The
             functions and iterators may return the same kinds of values.
-        sleep: Advances simulated time, usually `lab.run_for`.
-        now: Reads the simulated clock. The default is the clock of the lab that `sleep` is a method
-            of. Without one, time passes only in sleeps and in clients.
+        sleep: Advances simulated time, usually `lab.run_for`. The clock is that of the lab that it
+            is a method of. Without one, time passes only in sleeps and in clients.
         is_application: Whether the function returns a `get` and an `update`. The arguments then go
             to `application_standins.serve`.
 
@@ -95,7 +81,7 @@ def run_program(
         RuntimeError: The function failed or had to be stopped; the message has the details.
         GraderError: The lab failed.
     """
-    host = Host(sleep, now)
+    host = Host(sleep)
     try:
         order = host.start_message(arguments) | {"application": is_application}
         if isinstance(program, RemoteFunction):
@@ -120,7 +106,7 @@ class Host:
         failure: The exception that the lab raised, if any.
     """
 
-    def __init__(self, sleep: Callable[[float], None], now: Callable[[], float] | None) -> None:
+    def __init__(self, sleep: Callable[[float], None]) -> None:
         self.stopped = ""
         self.failure: Exception | None = None
         self._sleep = sleep
@@ -128,7 +114,7 @@ class Host:
         self._loop: SimLoop | None = None  # of the first client
         self._offset = 0.0
         clock: Any = getattr(sleep, "__self__", None)  # such as the lab of `lab.run_for`
-        self._now = now or ((lambda: clock.now) if hasattr(clock, "now") else self._elapsed)
+        self._now = (lambda: clock.now) if hasattr(clock, "now") else self._elapsed
         self._deadline = self._now() + SECONDS_MAX
         self._requests = 0
         self._functions: list[Callable[..., Any]] = []

@@ -117,7 +117,7 @@ class _Course:
         return name not in SHEETS and bool(is_known or handed_out_edition(self.options.key, name))
 
     def _read_words(self) -> WordsTable | None:
-        if self.own is None or not any(each.is_in_words for each in self.own.own):
+        if self.own is None or not self.own.in_words:
             return None
         return WordsTable(self.home / f"{self.own.name}-words.csv", table_encoding(self.options))
 

@@ -1,7 +1,5 @@
 """The summary of graded exercise sheets that `redislab sheets grade` prints for the instructor."""
 
-import csv
-import io
 from collections.abc import Iterator, Sequence
 
 from redislab.sheets.cli.console import plural
@@ -10,6 +8,7 @@ from redislab.sheets.grader.grades import (
     by_question,
     decisions,
     notes_for_instructor,
+    to_csv,
 )
 from redislab.sheets.grader.marks import Grade
 from redislab.sheets.grader.results import Outcome
@@ -67,9 +66,7 @@ def summary(outcomes: Sequence[Outcome], overrides_file: str) -> Iterator[str]:
     yield from (f"  - {item}" for item in items)
     if rows:
         yield f"Move or delete files, or put rows like these in {overrides_file}, and grade again."
-        out = io.StringIO()
-        csv.writer(out).writerows([COLUMNS, *rows])
-        yield from (f"  {line}" for line in out.getvalue().splitlines())
+        yield from (f"  {line}" for line in to_csv([COLUMNS, *rows]).splitlines())
 
 
 def _counts(outcome: Outcome, label: str) -> Iterator[str]:

@@ -22,10 +22,6 @@ from redislab.sheets.course.privacy import (
 KEY_FILE = "course.key"
 
 
-class KeyMissingError(ValueError):
-    """The course key is missing or empty; the message says where it was expected."""
-
-
 def key_files(given: str | None) -> list[Path]:
     """Return the files that may hold a key."""
     # Path.is_file raises for a key that is too long to be a file name.
@@ -53,24 +49,24 @@ def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
         may_create: Whether to create `course.key` if it does not exist.
 
     Raises:
-        KeyMissingError: There is no key, or it is empty.
+        ValueError: There is no key, or it is empty.
     """
     path = paths.expand(KEY_FILE if key_or_path is None else key_or_path)
     if key_or_path is not None and path not in key_files(key_or_path):
         if path.suffix == ".key" or os.sep in key_or_path:
-            raise KeyMissingError(f"course key file not found: {key_or_path}")
+            raise ValueError(f"course key file not found: {key_or_path}")
         if not key_or_path.strip():
-            raise KeyMissingError("the key is empty")
+            raise ValueError("the key is empty")
         return key_or_path.strip(), "--key names no file, so that text itself is the key."
     if path.is_file():
         restrict_to_owner(path)
         keep_private([path])
         key = path.read_text(encoding="utf-8-sig").strip()
         if not key:
-            raise KeyMissingError(f"{path} is empty")
+            raise ValueError(f"{path} is empty")
         return key, ""
     if not may_create:
-        raise KeyMissingError(
+        raise ValueError(
             f"there is no {KEY_FILE} here: go to the folder where you made the sheets, or name the"
             " file with --key"
         )

@@ -71,7 +71,7 @@ class PrivateWriter:
         path = path.resolve()
         if path.parent not in self._in_repository:
             _make_folders(path.parent)
-            self._in_repository[path.parent] = _git(path.parent, "rev-parse") is not None
+            self._in_repository[path.parent] = run_git(path.parent, "rev-parse") is not None
         if not self._in_repository[path.parent]:
             # Outside a repository the list may get committed, so it has no student's ID.
             rule = re.sub(r"^(sheet-\w+-).*(\.\w+)$", r"\1*\2", _escape(path.name))
@@ -128,9 +128,9 @@ def keep_submissions_private(source: Path, sheets: Iterable[str]) -> None:
     source = source.resolve()
     if not source.is_dir():
         keep_private([source])
-    elif (prefix := _git(source, "rev-parse", "--show-prefix")) is None:
+    elif (prefix := run_git(source, "rev-parse", "--show-prefix")) is None:
         return
-    elif prefix.strip() and not _git(source, "ls-files"):
+    elif prefix.strip() and not run_git(source, "ls-files"):
         _exclude(source.parent, [source.name])
         _warn_if_visible(source.parent, [source.name])
     else:
@@ -161,13 +161,13 @@ def _by_folder(paths: Iterable[Path]) -> dict[Path, list[str]]:
 def _not_ignored(folder: Path, names: list[str]) -> list[str]:
     """Return the files that Git tracks, or would add once they exist."""
     asked = "".join(f"./{name}\0" for name in names)  # a leading ":" would be pathspec magic
-    ignored = set((_git(folder, "check-ignore", "-z", "--stdin", stdin=asked) or "").split("\0"))
+    ignored = set((run_git(folder, "check-ignore", "-z", "--stdin", stdin=asked) or "").split("\0"))
     return [name for name in names if f"./{name}" not in ignored]
 
 
 def _exclude(folder: Path, names: list[str]) -> bool:
     """List these entries of a folder in its repository's excludes. Return False without one."""
-    found = _git(folder, "rev-parse", "--show-prefix", "--git-path", "info/exclude")
+    found = run_git(folder, "rev-parse", "--show-prefix", "--git-path", "info/exclude")
     if found is None:
         return False
     prefix, _, file = found.removesuffix("\n").rpartition("\n")
@@ -195,7 +195,7 @@ def _add_rules(file: Path, rules: list[str]) -> None:
 
 def _warn_if_visible(folder: Path, names: list[str]) -> None:
     """Warn of files that are tracked already, or that a `!` rule takes back."""
-    listed = _git(folder, "ls-files", "-z", "--cached", "--others", "--exclude-standard") or ""
+    listed = run_git(folder, "ls-files", "-z", "--cached", "--others", "--exclude-standard") or ""
     visible = sorted({path.partition("/")[0] for path in listed.split("\0")}.intersection(names))
     if visible:
         _warn(
@@ -204,7 +204,7 @@ def _warn_if_visible(folder: Path, names: list[str]) -> None:
         )
 
 
-def _git(folder: Path, *arguments: str, stdin: str = "") -> str | None:
+def run_git(folder: Path, *arguments: str, stdin: str = "") -> str | None:
     """Return the output of a Git command, or None without Git or outside a repository."""
     # A folder that a student uploaded may have a Git configuration, and this setting runs programs.
     command = ["git", "-c", "core.fsmonitor=false", *arguments]

@@ -208,19 +208,24 @@ def _generate_machine_failure_params(draw: Draw) -> Numbers:
     }
 
 
-def _solve_machine_failure(numbers: Numbers) -> Solution:
-    sentinels, dead = numbers["sentinels"], numbers["there"]
+def events_after_machine_failure(numbers: Numbers, quorum: int) -> set[str]:
+    """Return what the other Sentinels log once the master and those beside it have died."""
     with SentinelLab(
         seed=numbers["_seed"],
         replicas=1,
-        sentinels=sentinels,
-        quorum=1,
+        sentinels=numbers["sentinels"],
+        quorum=quorum,
         down_after_ms=numbers["down_after_ms"],
     ) as lab:
-        for name in ("redis-1", *(f"sentinel-{place}" for place in range(1, dead + 1))):
+        for name in ("redis-1", *(f"sentinel-{place}" for place in range(1, numbers["there"] + 1))):
             lab.kill(name)
         lab.run_for(numbers["down_after_ms"] / 1000 + 4)
-        promoted = any(event.kind == "+promoted-slave" for event in lab.log_events())
+        return {event.kind for event in lab.log_events()}
+
+
+def _solve_machine_failure(numbers: Numbers) -> Solution:
+    sentinels, dead = numbers["sentinels"], numbers["there"]
+    promoted = "+promoted-slave" in events_after_machine_failure(numbers, quorum=1)
     return Solution(
         answer="promoted" if 2 * dead < sentinels else "stuck",
         also=("promoted" if promoted else "stuck",),  # a split vote delays the promotion

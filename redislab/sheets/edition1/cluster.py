@@ -11,8 +11,8 @@ from redislab.i18n import join_list, tr, tr_noop, trc
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
-from redislab.sheets.bridge.function_host import LimitExceededError, run_program
-from redislab.sheets.bridge.messages import ENDLESS_LOOP_MESSAGE
+from redislab.sheets.bridge.function_host import run_program
+from redislab.sheets.bridge.messages import ENDLESS_LOOP_MESSAGE, LimitExceededError
 from redislab.sheets.parsing.forms import Choice, Number, Program, Text
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw

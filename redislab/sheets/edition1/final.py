@@ -19,7 +19,7 @@ from redislab.labs.replication.writer import FixedWriter
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.bridge.function_host import run_program
-from redislab.sheets.edition1.sentinel import partition_outcome_question
+from redislab.sheets.edition1.sentinel import partition_outcome_question  # noqa: F401
 from redislab.sheets.parsing.forms import Choice, Number, Program, Text
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
@@ -342,12 +342,3 @@ durable_config_question = Question(
     solve=_solve_durable_config,
     trial=_judge_durable_config,
 )
-
-__all__ = [
-    "durable_config_question",
-    "error_diagnosis_question",
-    "idempotent_retry_question",
-    "partition_outcome_question",
-    "replication_lag_question",
-    "unreachable_keys_question",
-]

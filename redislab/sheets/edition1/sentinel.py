@@ -16,9 +16,9 @@ from redislab.i18n import tr, tr_noop
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.server.configuration.file import StartupExit
-from redislab.sheets.bridge.function_host import LimitExceededError, run_program
-from redislab.sheets.bridge.messages import ENDLESS_LOOP_MESSAGE
-from redislab.sheets.edition1.drill import failover_drill_question
+from redislab.sheets.bridge.function_host import run_program
+from redislab.sheets.bridge.messages import ENDLESS_LOOP_MESSAGE, LimitExceededError
+from redislab.sheets.edition1.drill import failover_drill_question  # noqa: F401
 from redislab.sheets.parsing.forms import Choice, Number, Program, Text
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
@@ -529,13 +529,3 @@ sentinel_conf_question = Question(
     solve=_solve_sentinel_conf,
     trial=_judge_sentinel_conf,
 )
-
-__all__ = [
-    "acknowledged_writes_question",
-    "down_after_question",
-    "downtime_from_log_question",
-    "failover_client_question",
-    "failover_drill_question",
-    "partition_outcome_question",
-    "sentinel_conf_question",
-]

@@ -1,4 +1,4 @@
-"""The second edition of the exercise sheets; unchanged questions are imported from the first.
+"""The second edition of the exercise sheets; `catalog.py` takes unchanged questions from the first.
 
 Start with `measure.py`, for sheet 1.
 

@@ -4,25 +4,10 @@ from dataclasses import replace
 
 from redislab.choosing import choose
 from redislab.i18n import tr, tr_noop
-from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets.edition1 import choose as first
-from redislab.sheets.edition1.choose import (
-    backup_loss_question,
-    max_lag_question,
-    replica_count_question,
-)
 from redislab.sheets.parsing.forms import Choice
 from redislab.sheets.questions import Mistake, Numbers, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-
-__all__ = [
-    "backup_loss_question",
-    "cheapest_mode_question",
-    "machine_failure_question",
-    "max_lag_question",
-    "replica_count_question",
-    "smallest_server_question",
-]
 
 # -- 1: the cheapest mode --------------------------------------------------------------------------
 
@@ -91,17 +76,7 @@ def _generate_machine_failure_params(draw: Draw) -> Numbers:
 
 def _solve_machine_failure(numbers: Numbers) -> Solution:
     sentinels, quorum, dead = numbers["sentinels"], numbers["quorum"], numbers["there"]
-    with SentinelLab(
-        seed=numbers["_seed"],
-        replicas=1,
-        sentinels=sentinels,
-        quorum=quorum,
-        down_after_ms=numbers["down_after_ms"],
-    ) as lab:
-        for name in ("redis-1", *(f"sentinel-{place}" for place in range(1, dead + 1))):
-            lab.kill(name)
-        lab.run_for(numbers["down_after_ms"] / 1000 + 4)
-        events = {event.kind for event in lab.log_events()}
+    events = first.events_after_machine_failure(numbers, quorum)
     unfinished = "no leader" if "+odown" in events else "no quorum"
     hint = tr("Compare the remaining Sentinels with the quorum, and then with a majority of all.")
     return Solution(

@@ -10,22 +10,12 @@ from redislab.i18n import join_sentences, tr
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.sheets.bridge.messages import LimitExceededError
 from redislab.sheets.edition1 import cluster as first
-from redislab.sheets.edition1.cluster import node_failures_question
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 from redislab.sheets.trials.configs import directives
 from redislab.sheets.trials.programs import as_port, failure_of
-
-__all__ = [
-    "hash_tags_question",
-    "key_routing_question",
-    "minority_writes_question",
-    "moved_redirect_question",
-    "node_failures_question",
-    "partial_coverage_question",
-]
 
 # -- 1: find a key's node --------------------------------------------------------------------------
 

@@ -12,28 +12,16 @@ from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.sheets.edition1 import final as first
 from redislab.sheets.edition1.final import (
-    error_diagnosis_question,
     members_of,
-    replication_lag_question,
-    unreachable_keys_question,
 )
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.edition2.sentinel import partition_outcome_question
+from redislab.sheets.edition2.sentinel import partition_outcome_question  # noqa: F401
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 from redislab.sheets.trials.configs import directives
 from redislab.sheets.trials.programs import failure_of
 from redislab.worlds.base import CLIENT, OBSERVER
-
-__all__ = [
-    "durable_config_question",
-    "error_diagnosis_question",
-    "idempotent_retry_question",
-    "partition_outcome_question",
-    "replication_lag_question",
-    "unreachable_keys_question",
-]
 
 # -- 5: retry without paying twice -----------------------------------------------------------------
 

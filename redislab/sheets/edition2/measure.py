@@ -8,27 +8,11 @@ import redis
 from redislab.i18n import tr
 from redislab.labs.single import SingleLab
 from redislab.sheets.edition1 import measure as first
-from redislab.sheets.edition1.measure import (
-    client_count_question,
-    input_bytes_question,
-    memory_usage_question,
-    pipeline_time_question,
-    resp_request_question,
-)
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
 from redislab.sheets.questions import Numbers, Verdict
 from redislab.sheets.seeds import Draw
 from redislab.sheets.trials.configs import directives
-
-__all__ = [
-    "cache_config_question",
-    "client_count_question",
-    "input_bytes_question",
-    "memory_usage_question",
-    "pipeline_time_question",
-    "resp_request_question",
-]
 
 _PAGE_CONTENT = "x" * 20_000
 _PAGE_COUNT = 150  # about three times what fits into the trial's limit

@@ -8,22 +8,12 @@ from redislab.experiments.replica_outage import outage
 from redislab.i18n import tr, tr_noop
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets.edition1 import replicate as first
-from redislab.sheets.edition1.replicate import best_replica_question, wait_latency_question
 from redislab.sheets.parsing.forms import Choice
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 from redislab.sheets.trials.programs import failure_of
 from redislab.wire.resp import request
 from redislab.worlds.base import OBSERVER
-
-__all__ = [
-    "aof_truncation_question",
-    "backlog_size_question",
-    "best_replica_question",
-    "read_your_writes_question",
-    "resync_kind_question",
-    "wait_latency_question",
-]
 
 # -- 1: predict an outage --------------------------------------------------------------------------
 

@@ -7,25 +7,14 @@ from redislab.i18n import tr
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets.edition1 import sentinel as first
-from redislab.sheets.edition1.sentinel import downtime_from_log_question
 from redislab.sheets.edition2 import scoring
-from redislab.sheets.edition2.drill import failover_drill_question
+from redislab.sheets.edition2.drill import failover_drill_question  # noqa: F401
 from redislab.sheets.edition2.scoring import Requirement
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.sheets.trials.configs import directives
 from redislab.sheets.trials.programs import survivor_trial
 from redislab.worlds.base import OBSERVER, NodeSpec
-
-__all__ = [
-    "acknowledged_writes_question",
-    "down_after_question",
-    "downtime_from_log_question",
-    "failover_client_question",
-    "failover_drill_question",
-    "partition_outcome_question",
-    "sentinel_conf_question",
-]
 
 # -- 2 and 3: predict a partition ------------------------------------------------------------------
 

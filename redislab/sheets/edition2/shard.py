@@ -11,10 +11,7 @@ from redislab.labs.proxy.ring_lab import RingLab
 from redislab.ring import Ring
 from redislab.sheets.edition1 import shard as first
 from redislab.sheets.edition1.shard import (
-    ejection_time_question,
-    inherited_load_question,
     keys_by_user,
-    modulo_remapping_question,
     proxy_spec,
 )
 from redislab.sheets.edition2 import scoring
@@ -23,15 +20,6 @@ from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 from redislab.worlds.base import CLIENT
 from redislab.worlds.proxies import CLIENT_OPTIONS
-
-__all__ = [
-    "ejection_time_question",
-    "inherited_load_question",
-    "key_owner_question",
-    "modulo_remapping_question",
-    "pool_config_question",
-    "ring_remapping_question",
-]
 
 # -- 2: add a server to a ring ---------------------------------------------------------------------
 

@@ -43,10 +43,9 @@ def page(grade: Grade, own: OwnSheet | None = None) -> str:
 
 def _notes(grade: Grade) -> Iterator[str]:
     """Yield the student's notes. Only a doubt that is still open asks for a review."""
-    decided = {mark.question for mark in grade.marks if mark.overridden}
     for note in grade.notes:
         text = note.translated or note.text
-        if grade.held and note.is_doubt and note.question not in decided:
+        if grade.held and note.is_doubt and note.question not in grade.settled:
             text = tr(NEEDS_REVIEW, note=text)
         yield text
     if grade.held and grade.marks:
@@ -56,7 +55,6 @@ def _notes(grade: Grade) -> Iterator[str]:
 def _page(grade: Grade, own: OwnSheet | None) -> str:
     sheet = find_sheet(grade.sheet, own)
     topic = html.escape(sheet.heading)
-    in_words = {each.name for each in own.own if each.is_in_words} if own else set()
     titles = headings(sheet, grade.edition, language=grade.language)
     student = html.escape(grade.student.name or grade.student.id)
     title = f"<title>{topic}, {student}</title>"
@@ -81,7 +79,8 @@ def _page(grade: Grade, own: OwnSheet | None) -> str:
         shown = mark
         if mark.is_pending and not grade.held:  # the instructor has reviewed it
             shown = replace(mark, words="", is_pending=False)
-        parts.append(_question_section(shown, f"{number}. {heading}", mark.question in in_words))
+        is_in_words = own is not None and mark.question in own.in_words
+        parts.append(_question_section(shown, f"{number}. {heading}", is_in_words))
     # A notebook can hold half of a surrogate pair, which no file can be written with.
     return ("\n".join(parts) + "\n</main>\n").encode("utf-8", "replace").decode()
 

@@ -5,14 +5,12 @@ change. Importing any other cell, even an empty one, would undo a change made si
 """
 
 import csv
-import io
 import re
 import unicodedata
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal
 
-from redislab.sheets.grader.grades import as_text
+from redislab.sheets.grader.grades import as_text, to_csv
 from redislab.sheets.roster.classlist import ClassListError, Roster, Student
 from redislab.sheets.roster.columns import Layout
 from redislab.sheets.roster.headings import (
@@ -89,7 +87,7 @@ def export(
         ClassListError: The column is missing, ambiguous, or cannot take points. This does not
             depend on `points`, so a call with no points detects it before any grading.
     """
-    draft = _Draft(roster, item, possible, column, _Points(points, missing, replace_grades))
+    draft = _Draft(roster, item, possible, column, points, missing, replace_grades)
     write = {
         Format.CANVAS: _export_canvas,
         Format.MOODLE_GRADES: _export_moodle_grades,
@@ -97,40 +95,28 @@ def export(
         Format.BLACKBOARD: _export_blackboard,
         Format.PLAIN: _export_plain,
     }[roster.layout.format]
-    data = write(draft)
+    data = write(draft).encode()
     return Export(data, tuple(draft.notes), draft.kept)
 
 
-@dataclass(frozen=True)
-class _Points:
-    """The points to write, and the rule for which cells they may replace."""
+@dataclass
+class _Draft:
+    """The arguments of `export`, the column to fill, its new cells, and the notes so far."""
 
-    by_id: Mapping[str, float | None]
+    roster: Roster
+    item: str
+    possible: float
+    choice: str | None
+    points: Mapping[str, float | None]
     missing: Collection[str]
     replace_grades: bool
 
-    def may_replace(self, student: Student, cell: str) -> bool:
-        if cell in _EMPTY_CELLS:
-            return True
-        if student.id in self.missing:
-            return False  # the platform has a grade or a hand-in that the grader hasn't seen
-        if _grade_in(cell) is not None:
-            return self.replace_grades
-        return _PLACEHOLDER.fullmatch(cell) is not None
-
-
-class _Draft:
-    """The state shared by all formats: the column to fill, its new cells, and the notes so far."""
-
-    def __init__(
-        self, roster: Roster, item: str, possible: float, choice: str | None, points: _Points
-    ) -> None:
-        self.roster, self.layout = roster, roster.layout
-        self.possible, self.points = possible, points
+    def __post_init__(self) -> None:
+        self.layout, item = self.roster.layout, self.item
         self.kept: dict[Student, Kept] = {}
         by_line = {row.line: row for row in self.layout.rows}
-        self.rows = {each: by_line[each.row] for each in roster.students}
-        self.column = _grade_column(self.layout, item, choice)
+        self.rows = {each: by_line[each.row] for each in self.roster.students}
+        self.column = _grade_column(self.layout, item, self.choice)
         self.heading = item
         self.notes: list[str] = []
         if self.column is not None:
@@ -141,6 +127,15 @@ class _Draft:
         for at, heading in enumerate(self.layout.headings, 1):
             if _tokens(item) in _tokens(heading):
                 self.notes.append(f'If "{heading}" is this sheet, pass --gradebook-column {at}.')
+
+    def _may_replace(self, student: Student, cell: str) -> bool:
+        if cell in _EMPTY_CELLS:
+            return True
+        if student.id in self.missing:
+            return False  # the platform has a grade or a hand-in that the grader hasn't seen
+        if _grade_in(cell) is not None:
+            return self.replace_grades
+        return _PLACEHOLDER.fullmatch(cell) is not None
 
     def grades(self, maximum: float | None = None) -> dict[Student, str]:
         """Return the cells that change, scaled to the platform's `maximum` if it has one."""
@@ -153,13 +148,13 @@ class _Draft:
             )
         cells, replaced = {}, []
         for student in self.rows:
-            earned = self.points.by_id.get(student.id)
+            earned = self.points.get(student.id)
             if earned is None:
                 continue
             old, new = self.exported(student), _format_points(earned * factor)
             if _grade_in(old) == float(new):
                 continue
-            if not self.points.may_replace(student, old):
+            if not self._may_replace(student, old):
                 self.kept[student] = Kept(old, new)
                 continue
             cells[student] = new
@@ -171,7 +166,9 @@ class _Draft:
 
     def exported(self, student: Student) -> str:
         """Return the grade cell that the class list has for a student."""
-        return "" if self.column is None else self.rows[student].cell(self.column)
+        if self.column is None:
+            return ""
+        return self.rows[student].cell(self.column)
 
     def note(self, text: str, students: Sequence[Student | str]) -> None:
         """Add a note that lists students, if there are any."""
@@ -185,55 +182,60 @@ class _Draft:
     def cell(self, row: Row, column: int) -> str:
         """Return a cell of the class list. A platform doesn't find the user 4711 under 4711.0."""
         text = row.cell(column)
-        return without_float_suffix(text) if column in self.layout.identifiers else text
+        if column in self.layout.identifiers:
+            return without_float_suffix(text)
+        return text
 
     def table(
         self, columns: Sequence[int | None], grades: Mapping[Student, str]
     ) -> list[list[str]]:
         """Return the headings and a row per grade. None in `columns` is the grade column."""
         keys = set(self.layout.identifiers) - set(self.layout.names)
-
-        def cell(row: Row, at: int) -> str:
-            text = self.cell(row, at)
-            # The platform matches identifiers exactly, and these characters call no function.
-            if at in keys and re.fullmatch(r"[\w.@+-]+", text):
-                return text
-            return _escape_formula(text)
-
-        headings = [self.heading if at is None else self.layout.heading(at) for at in columns]
-        table = [[_escape_formula(each) for each in headings]]
-        for student, grade in grades.items():
-            table.append([grade if at is None else cell(self.rows[student], at) for at in columns])
-        return table
+        by_column = []
+        for at in columns:
+            if at is None:
+                by_column.append([_escape_formula(self.heading), *grades.values()])
+                continue
+            cells = [_escape_formula(self.layout.heading(at))]
+            for student in grades:
+                text = self.cell(self.rows[student], at)
+                # The platform matches identifiers exactly, and these characters call no function.
+                if at not in keys or not re.fullmatch(r"[\w.@+-]+", text):
+                    text = _escape_formula(text)
+                cells.append(text)
+            by_column.append(cells)
+        return list(map(list, zip(*by_column, strict=True)))
 
     def identity_columns(self) -> list[int]:
         """Return the columns with names and identifiers."""
         return sorted({*self.layout.names, *self.layout.identifiers})
 
 
-def _export_canvas(draft: _Draft) -> bytes:
+def _export_canvas(draft: _Draft) -> str:
     layout = draft.layout
     # Canvas recognizes its student columns by position, up to and including Section.
     identity = range(layout.columns_with(heading_set("section"))[0] + 1)
-    points_row = next((row for row in layout.rows if is_points_row(row, layout.headings)), None)
     maximum = None
     if draft.column is None:
         maximum = draft.possible
         draft.notes.append(
             f"Canvas will ask about the new column: make it an assignment with {maximum:g} points."
         )
-    elif points_row is not None:
-        maximum = _number(points_row.cell(draft.column))
+    else:
+        for row in layout.rows:
+            if is_points_row(row, layout.headings):
+                maximum = _number(row.cell(draft.column))
+                break
     if not maximum:
         draft.notes.append(_unknown_maximum_note(draft))
     table = draft.table([*identity, None], draft.grades(maximum))
     if maximum is not None:  # importing this row sets the assignment's maximum
         table.insert(1, ["Points Possible", *[""] * (len(identity) - 1), _format_points(maximum)])
     draft.notes.append("In Canvas, open Grades, choose Import, and review the changes it lists.")
-    return _csv(table)
+    return to_csv(table)
 
 
-def _export_moodle_grades(draft: _Draft) -> bytes:
+def _export_moodle_grades(draft: _Draft) -> str:
     layout = draft.layout
     emails = layout.columns_with(ALL_EMAIL_HEADINGS)
     # Moodle matches users by one field, and an ID number is optional.
@@ -262,10 +264,10 @@ def _export_moodle_grades(draft: _Draft) -> bytes:
             "Moodle refuses the file if one of these grades changed after the export, as it has"
             " when you regrade: export again, or check Force import."
         )
-    return _csv(draft.table(columns, grades))
+    return to_csv(draft.table(columns, grades))
 
 
-def _export_moodle_worksheet(draft: _Draft) -> bytes:
+def _export_moodle_worksheet(draft: _Draft) -> str:
     layout, first = draft.layout, draft.rows[draft.roster.students[0]]
     assert draft.column is not None
     # Moodle puts the maximum right after the grade, in any language.
@@ -280,7 +282,9 @@ def _export_moodle_worksheet(draft: _Draft) -> bytes:
         draft.notes.append(_unknown_maximum_note(draft))
     # Moodle needs "Last modified (grade)". Feedback follows it, and would be imported too.
     dates = [at for at, each in enumerate(layout.headings) if each.endswith((")", "\uff09"))]
-    end = max(dates[-1], beside) + 1 if dates else len(layout.headings)
+    end = len(layout.headings)
+    if dates:
+        end = max(dates[-1], beside) + 1
     columns: list[int | None] = []
     for at in range(max(end, draft.column + 1)):
         if at == draft.column:
@@ -293,7 +297,11 @@ def _export_moodle_worksheet(draft: _Draft) -> bytes:
     zeros = [student for student, grade in grades.items() if float(grade) == 0]
     draft.note("Recent versions of Moodle skip a grade of 0, so enter it by hand for", zeros)
     for at in layout.columns_with(_EDITABLE_HEADINGS):
-        locked = [x for x in grades if normalize_heading(draft.rows[x].cell(at)) in {"no", "nein"}]
+        locked = []
+        for student in grades:
+            can_be_changed = normalize_heading(draft.rows[student].cell(at))
+            if can_be_changed in {"no", "nein"}:
+                locked.append(student)
         draft.note("Moodle will skip grades that are locked or overridden", locked)
     if not dates:
         draft.notes.append(
@@ -304,15 +312,17 @@ def _export_moodle_worksheet(draft: _Draft) -> bytes:
         " worksheet. Moodle skips the students whose grade or first feedback file is newer than the"
         " worksheet, so grade with one that you have just downloaded."
     )
-    return _csv(table)
+    return to_csv(table)
 
 
-def _export_blackboard(draft: _Draft) -> bytes:
+def _export_blackboard(draft: _Draft) -> str:
     stated = re.search(r"\[[^\]\d]*(\d[\d.,]*)[^\]]*\] ?(\|\d+)?$", draft.heading)
     maximum = _number(stated[1]) if stated else None
     table = draft.table([*draft.identity_columns(), None], draft.grades(maximum))
     logins = draft.layout.columns_with(ALL_LOGIN_HEADINGS)
-    unmatched = draft.students_without(logins[0]) if logins else draft.roster.students
+    unmatched = draft.roster.students
+    if logins:
+        unmatched = draft.students_without(logins[0])
     draft.note("Blackboard cannot match students without a username", unmatched)
     draft.notes.append("In Blackboard's gradebook, choose Upload, with the comma as delimiter.")
     if draft.column is None:
@@ -322,10 +332,10 @@ def _export_blackboard(draft: _Draft) -> bytes:
         )
     elif not maximum:
         draft.notes.append(_unknown_maximum_note(draft))
-    return _csv(table, quoting=csv.QUOTE_ALL)
+    return to_csv(table, quoting=csv.QUOTE_ALL)
 
 
-def _export_plain(draft: _Draft) -> bytes:
+def _export_plain(draft: _Draft) -> str:
     """Return the whole class for a spreadsheet, with the separator of the instructor's own list."""
     layout, separator = draft.layout, draft.roster.separator
     identity = draft.identity_columns()
@@ -344,7 +354,7 @@ def _export_plain(draft: _Draft) -> bytes:
         f"The class list is not a platform export, so this is a table of points out of"
         f" {draft.possible:g} for a spreadsheet."
     )
-    return b"\xef\xbb\xbf" + _csv(table, separator=separator)  # or Excel won't read it as UTF-8
+    return "\ufeff" + to_csv(table, separator)  # or Excel won't read it as UTF-8
 
 
 def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
@@ -366,8 +376,10 @@ def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
     if len(found) > 1:
         listed = " and ".join(map(layout.label, found))
         raise ClassListError(f'{listed} could each be "{choice or item}": use --gradebook-column')
-    if found or not choice:
-        return found[0] if found else None
+    if found:
+        return found[0]
+    if not choice:
+        return None
     column = layout.find(choice)
     if column in reserved or _COMPUTED_COLUMN_HEADING.search(layout.heading(column)):
         raise ClassListError(f"{layout.label(column)} cannot take points: choose an assignment")
@@ -423,16 +435,6 @@ def _format_points(number: float) -> str:
 
 def _escape_formula(cell: str) -> str:
     """Keep a spreadsheet from running a cell as a formula, if someone opens the file to look."""
-    is_formula = cell.startswith(("=", "+", "-", "@")) and cell != "-" and _number(cell) is None
-    return f"'{cell}" if is_formula else cell
-
-
-def _csv(
-    rows: Iterable[Sequence[str]],
-    *,
-    separator: str = ",",
-    quoting: Literal[0, 1] = csv.QUOTE_MINIMAL,
-) -> bytes:
-    out = io.StringIO()
-    csv.writer(out, delimiter=separator, quoting=quoting).writerows(rows)
-    return out.getvalue().encode()
+    if cell.startswith(("=", "+", "-", "@")) and cell != "-" and _number(cell) is None:
+        return f"'{cell}"
+    return cell

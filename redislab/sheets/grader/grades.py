@@ -3,8 +3,9 @@
 import csv
 import io
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from typing import Literal
 
 from redislab.sheets.grader.marks import Grade
 from redislab.sheets.submissions.file_names import safe_filename
@@ -41,12 +42,14 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
             if as_text(notes).startswith("="):  # escaping costs the line breaks
                 notes = as_text(notes)
         rows.append([student, name, grade.sheet, total, grade.possible, *points, grade.file, notes])
-    return _csv(rows, separator)
+    return to_csv(rows, separator)
 
 
 def notes_for_instructor(grade: Grade) -> str:
     """Return everything that is noted about a grade, an item per line, with the decisions first."""
-    lines = {each: f"{NEEDS_REVIEW_MARKER}: {each}" for each in decisions(grade)}
+    lines = {}
+    for text in decisions(grade):
+        lines[text] = f"{NEEDS_REVIEW_MARKER}: {text}"
     for note in (*grade.remarks, *grade.notes):
         text = " ".join(note.text.split())
         lines.setdefault(text, text)
@@ -77,7 +80,9 @@ class QuestionResult:
     def mean(self) -> float | None:
         """The mean of the final points, if there are any."""
         count = self.full + self.partial + self.zero + self.blank
-        return round(self.total / count, 2) if count else None
+        if not count:
+            return None
+        return round(self.total / count, 2)
 
 
 def by_question(grades: Sequence[Grade]) -> list[QuestionResult]:
@@ -91,10 +96,14 @@ def by_question(grades: Sequence[Grade]) -> list[QuestionResult]:
                 result.review += 1
                 continue
             result.total += mark.points
-            result.full += mark.points == mark.possible
-            result.partial += 0 < mark.points < mark.possible
-            result.zero += not mark.points and bool(mark.answer)
-            result.blank += not mark.points and not mark.answer
+            if mark.points == mark.possible:
+                result.full += 1
+            elif mark.points:
+                result.partial += 1
+            elif mark.answer:
+                result.zero += 1
+            else:
+                result.blank += 1
     return [results[key] for key in sorted(results)]
 
 
@@ -105,7 +114,7 @@ def question_table(results: Sequence[QuestionResult], *, separator: str = ",") -
     for each in results:
         counts = (each.full, each.partial, each.zero, each.blank, each.review)
         rows.append([each.sheet, each.number, each.question, each.mean, each.possible, *counts])
-    return _csv(rows, separator)
+    return to_csv(rows, separator)
 
 
 def failed_tests_table(grades: Sequence[Grade], *, separator: str = ",") -> str:
@@ -117,14 +126,20 @@ def failed_tests_table(grades: Sequence[Grade], *, separator: str = ",") -> str:
             for test in mark.failed_tests:
                 texts = map(as_prose, (test.cell, test.line, test.message))
                 rows.append([*identity, number, *texts])
-    return _csv(rows, separator)
+    return to_csv(rows, separator)
 
 
-def _csv(rows: list[_Row], separator: str) -> str:
+def to_csv(
+    rows: Iterable[Iterable[object]], separator: str = ",", quoting: Literal[0, 1] = 0
+) -> str:
+    """Return rows as CSV. With a semicolon, numbers have a decimal comma."""
     out, point = io.StringIO(), "," if separator == ";" else "."
     for row in rows:
-        cells = [f"{x:g}".replace(".", point) if isinstance(x, float) else x for x in row]
-        csv.writer(out, delimiter=separator).writerow(cells)
+        cells = list(row)
+        for at, cell in enumerate(cells):
+            if isinstance(cell, float):
+                cells[at] = f"{cell:g}".replace(".", point)
+        csv.writer(out, delimiter=separator, quoting=quoting).writerow(cells)
     return out.getvalue()
 
 
@@ -132,15 +147,18 @@ def as_prose(text: str) -> str:
     """Escape a text of any length, so that it stays text even after a spreadsheet has saved it."""
     text = re.sub(r"[\0-\x08\x0b-\x1f\ud800-\udfff]", " ", text).strip()
     is_value = not text[:1].isalpha() or text.casefold() in {"true", "false"}
-    return f"'{text}" if text and is_value else text
+    if text and is_value:
+        return f"'{text}"
+    return text
 
 
 def as_text(cell: str) -> str:
     """Escape a cell so that a spreadsheet neither evaluates it nor drops digits."""
     text = " ".join(cell.split())
-    if re.match(r"[=+\-@]", text) or re.fullmatch(r"0\d+|\d{12,}|\d+[eE]\d+|[\d./-]+", text):
-        quoted = text.replace('"', '""')
-        return text if re.fullmatch(r"[1-9]\d{0,10}", text) else f'="{quoted}"'
+    if re.fullmatch(r"[1-9]\d{0,10}", text):  # a spreadsheet shows such a number as it is
+        return text
+    if re.match(r"[=+\-@]", text) or re.fullmatch(r"\d+[eE]\d+|[\d./-]+", text):
+        return '="' + text.replace('"', '""') + '"'
     return text
 
 

@@ -206,11 +206,10 @@ def _mark_our_questions(
     starters = _starters(sheet, cells)
     remarks: list[Note] = []
     with running(work, starters, limits) as sandbox:
-        missing = [
-            name
-            for name, question in sheet.questions.items()
-            if not any(is_answer(question.form, each) for each in sandbox.values[name])
-        ]
+        missing = []
+        for name, question in sheet.questions.items():
+            if not any(is_answer(question.form, each) for each in sandbox.values[name]):
+                missing.append(name)
         if missing:
             sandbox.recover(missing)
         marks = [

@@ -1,6 +1,6 @@
 """A student's grade for a sheet, with its marks and notes."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, replace
 
 from redislab.i18n import ENGLISH, tr_noop, use_language
@@ -76,6 +76,11 @@ class Note:
     translated: str = ""
 
 
+def without_questions(notes: Iterable[Note], questions: Collection[str]) -> tuple[Note, ...]:
+    """Return the notes that aren't about these questions."""
+    return tuple(note for note in notes if note.question not in questions)
+
+
 @dataclass(frozen=True)
 class Grade:
     """One student's grade for one sheet.
@@ -124,8 +129,14 @@ class Grade:
     @property
     def points(self) -> float:
         """The total points."""
-        total = sum(mark.points for mark in self.marks) if self.override is None else self.override
-        return round(total + self.adjustment, 2)
+        if self.override is not None:
+            return round(self.override + self.adjustment, 2)
+        return round(sum(mark.points for mark in self.marks) + self.adjustment, 2)
+
+    @property
+    def settled(self) -> set[str]:
+        """The questions whose points the instructor has set."""
+        return {mark.question for mark in self.marks if mark.overridden}
 
     @property
     def held(self) -> bool:
@@ -140,11 +151,11 @@ class Grade:
     @property
     def is_decided(self) -> bool:
         """Whether the instructor has set the total, or the points of every question."""
-        return self.override is not None or {mark.overridden for mark in self.marks} == {True}
+        return self.override is not None or 0 < len(self.marks) == len(self.settled)
 
-    def held_for(self, *reasons: str, question: str = "") -> Grade:
-        """Return the grade held for review, if there are any reasons."""
-        return replace(self, holds=(*self.holds, *(Note(each, question) for each in reasons)))
+    def held_for(self, reason: str) -> Grade:
+        """Return the grade held for review."""
+        return replace(self, holds=(*self.holds, Note(reason)))
 
     def with_note(self, write: Callable[[], str]) -> Grade:
         """Return the grade with a new first note, which `write` returns in the current language."""

@@ -4,11 +4,12 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import permutations
 from pathlib import Path
 
 from redislab.i18n import join_list, tr
 from redislab.sheets.grader.gradebook import Export
-from redislab.sheets.grader.marks import Grade, Note
+from redislab.sheets.grader.marks import Grade, Note, without_questions
 from redislab.sheets.grader.overriding import add_points, judge_row, set_points
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
@@ -29,6 +30,10 @@ class Version:
     grade: Grade
     replaced: bool = False
     assigned: bool = False
+
+    def rank(self) -> tuple[bool, float, str]:
+        """Sort replaced versions last, and the others by their share of the points."""
+        return self.replaced, -self.grade.points / self.grade.possible, self.grade.file
 
 
 @dataclass(frozen=True)
@@ -67,10 +72,12 @@ def finalize_grades(
     by_student: dict[Student, list[Version]] = defaultdict(list)
     for version in versions:
         by_student[version.grade.student].append(version)
+    flags_of: dict[Student, list[Flag]] = defaultdict(list)
+    for flag in batch.flags:
+        flags_of[flag.student].append(flag)
     questions, final = batch.questions, []
     for student in batch.students:
-        own = by_student[student]
-        flags = [each for each in batch.flags if each.student == student]
+        own, flags = by_student[student], flags_of[student]
         if missing_zero and batch.unmatched:
             flags.append(Flag(student, f"{batch.unmatched[0]} may be theirs", "if missing", True))
         grade = _before_overrides(Grade(student, batch.sheet, sum(questions.values())), own, flags)
@@ -84,12 +91,8 @@ def finalize_grades(
             if flag.hold == "even if decided":
                 grade = grade.held_for(flag.text)
         added = add_points(grade, rows, questions)
-        if (
-            grade.marks
-            or grade.held
-            or grade.override is not None
-            or (missing_zero and added.points)
-        ):
+        has_hand_in = grade.marks or grade.held
+        if has_hand_in or grade.override is not None or (missing_zero and added.points):
             final.append(added)
         else:
             final.append(replace(grade, is_missing=True, has_points=missing_zero))
@@ -100,9 +103,7 @@ def _before_overrides(blank: Grade, versions: list[Version], flags: Sequence[Fla
     """Return the best of the versions that may be the last, with the flags' holds and remarks."""
     grade = blank
     if versions:
-        ranked = sorted(
-            versions, key=lambda x: (x.replaced, -x.grade.points / x.grade.possible, x.grade.file)
-        )
+        ranked = sorted(versions, key=Version.rank)
         grade = replace(ranked[0].grade, holds=())  # `_with_open_holds` gathers those of all
         if len(ranked) > 1:
             grade = grade.with_note(partial(_versions_note, ranked))
@@ -136,7 +137,10 @@ def _candidates(versions: list[Version], flags: Sequence[Flag]) -> tuple[str, ..
     for version in versions:
         if not version.replaced:
             files[version.grade.marks] = version.grade.file
-    return tuple(files.values() or [flag.file for flag in flags if flag.file][:1])
+    for flag in flags:
+        if flag.file and not files:  # with nothing else, a row may name a file such as a PDF
+            return (flag.file,)
+    return tuple(files.values())
 
 
 def _with_warnings(
@@ -152,8 +156,9 @@ def _with_warnings(
         named = set(batch.named.get(row.row, ()))
         if row.file and not named:
             continue  # the batch has a warning
-        answers = [each.grade.marks for each in versions if each.grade.file in named]
-        named.update(each.grade.file for each in versions if each.grade.marks in answers)
+        for one, other in permutations(versions, 2):
+            if one.grade.file in named and one.grade.marks == other.grade.marks:
+                named.add(other.grade.file)
         counts, warning = judge_row(row, grade, named, rewritten)
         if counts:
             rows.append(row)
@@ -191,7 +196,7 @@ def _versions_note(ranked: list[Version]) -> str:
 
 def _with_open_holds(grade: Grade, versions: list[Version]) -> Grade:
     """Hold a grade for what its versions leave open, unless an override settles it."""
-    settled = {mark.question for mark in grade.marks if mark.overridden}
+    settled = grade.settled
     holds, remarks = list(grade.holds), list(grade.remarks)
     if grade.is_decided:
         holds, remarks = [], remarks + holds
@@ -200,7 +205,9 @@ def _with_open_holds(grade: Grade, versions: list[Version]) -> Grade:
     current = []
     for version in versions:
         own = version.grade
-        prefix = "" if own.file == grade.file else f"{own.file}: "
+        prefix = ""
+        if own.file != grade.file:
+            prefix = f"{own.file}: "
         for note in (*own.holds, *own.notes):
             is_open_doubt = note.is_doubt and may_be_higher and not version.replaced
             if (note in own.holds or is_open_doubt) and note.question not in settled:
@@ -208,28 +215,38 @@ def _with_open_holds(grade: Grade, versions: list[Version]) -> Grade:
         if not version.replaced:
             current.append(own)
     disputed = _disputed_questions(current, settled)
-    unsettled = disputed | {each.question for each in holds}
-    if "" in unsettled:  # a hold without a question, such as whose file it is, concerns them all
-        unsettled = {mark.question for mark in grade.marks} - settled
+    # A hold without a question, such as whose file it is, concerns them all.
+    held, open_questions = disputed | {each.question for each in holds}, []
+    for mark in grade.marks:
+        is_held_with_all = "" in held and not mark.overridden
+        if mark.question in held or is_held_with_all:
+            open_questions.append(mark.question)
     if disputed:
         files = ", ".join(f"{each.file} ({each.points:g})" for each in current)
         text = "their versions earn different points, and it is unknown which is the last"
         holds.append(Note(f"{text}: {files}. Delete those that don't count"))
+    if grade.is_decided:
+        holds = []
     return replace(
         grade,
-        holds=() if grade.is_decided else tuple(dict.fromkeys(holds)),
-        remarks=tuple(each for each in remarks if each.question not in settled),
-        open_questions=tuple(x.question for x in grade.marks if x.question in unsettled),
+        holds=tuple(dict.fromkeys(holds)),
+        remarks=without_questions(remarks, settled),
+        open_questions=tuple(open_questions),
     )
 
 
 def _disputed_questions(versions: Sequence[Grade], settled: set[str]) -> set[str]:
     """Return the unsettled questions on which versions differ, if the choice changes the total."""
-    scores, totals = [], set()
+    scores: dict[str, list[float]] = defaultdict(list)
+    totals, disputed = set(), set()
     for version in versions:
-        points = {x.question: x.points for x in version.marks if x.question not in settled}
-        scores.append(points.items())
-        totals.add(round(sum(points.values()), 2))
-    if len(totals) <= 1:
-        return set()
-    return {question for each in scores for question, _ in each ^ scores[0]}
+        total = 0.0
+        for mark in version.marks:
+            if mark.question not in settled:
+                scores[mark.question].append(mark.points)
+                total += mark.points
+        totals.add(round(total, 2))
+    for question, points in scores.items():
+        if len(totals) > 1 and points != [points[0]] * len(versions):
+            disputed.add(question)
+    return disputed

@@ -73,10 +73,9 @@ def convert(hand_ins: HandIns, key_id: str, results: Path | None) -> list[Path]:
 def grade_of(old_grade: dict[str, Any], task: Task) -> Grade:
     """Return the grade of a converted record. The table of words may give its texts points."""
     grade = from_json(old_grade, task)
-    in_words = {each.name for each in task.own.own if each.is_in_words} if task.own else set()
     marks = list(grade.marks)
     for at, mark in enumerate(marks):
-        if mark.question in in_words:
+        if task.own and mark.question in task.own.in_words:
             marks[at] = replace(mark, in_words=mark.answer, is_pending=bool(mark.answer))
     return replace(grade, marks=tuple(marks))
 

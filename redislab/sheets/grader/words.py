@@ -7,9 +7,7 @@ Saving a workbook would lose its charts and its formulas' results. So only the C
 written, and a workbook of the same name counts together with it.
 """
 
-import csv
 import hashlib
-import io
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -17,8 +15,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from redislab.sheets.grader.grades import as_prose, as_text
-from redislab.sheets.grader.marks import Grade, Mark
+from redislab.sheets.grader.grades import as_prose, as_text, to_csv
+from redislab.sheets.grader.marks import Grade, Mark, without_questions
 from redislab.sheets.grader.own_marks import answers_in_words
 from redislab.sheets.grader.results import Version
 from redislab.sheets.own_sheet import OwnSheet
@@ -97,8 +95,8 @@ class WordsTable:
                 given.table.reject([(given.row, f"the points must be from 0 to {mark.possible}")])
             marks.append(replace(mark, points=given.points, words=given.reason, is_pending=False))
             settled.add(mark.question)
-        notes = tuple(x for x in grade.notes if x.question not in settled)
-        holds = tuple(x for x in grade.holds if x.question not in settled)
+        notes = without_questions(grade.notes, settled)
+        holds = without_questions(grade.holds, settled)
         return replace(version, grade=replace(grade, marks=tuple(marks), notes=notes, holds=holds))
 
     def updated(self, versions: Sequence[Version], separator: str) -> bytes | None:
@@ -129,12 +127,11 @@ class WordsTable:
                     unneeded.append(rows.pop(number))
         if not wanted and not unneeded:
             return None
-        out = io.StringIO()
-        writer = csv.writer(out, delimiter=separator)
-        writer.writerows(rows.values())
+        lines = list(rows.values())
         for row in sorted(wanted.values(), key=lambda row: int(row["question"])):
-            writer.writerow([row.get(name, "") for name in headings])
-        return out.getvalue().encode("utf-8-sig")
+            line = [row.get(name, "") for name in headings]
+            lines.append(line)
+        return to_csv(lines, separator).encode("utf-8-sig")
 
 
 def rewritten_answers(

@@ -26,7 +26,7 @@ from redislab.i18n import ENGLISH, join_sentences, tr, trc, use_language
 from redislab.i18n.catalog import Catalog
 from redislab.i18n.messages import language_code
 from redislab.sheets import markers
-from redislab.sheets.catalog import CatalogEntry
+from redislab.sheets.catalog import SHEETS, CatalogEntry
 from redislab.sheets.handout import own_cells, repository
 from redislab.sheets.handout.source_check import check_cells, strip_solutions
 from redislab.sheets.own_sheet import OwnSheet
@@ -159,16 +159,9 @@ def _substitute_placeholders(text: str, sheet: Sheet, question: str) -> str:
     return _VALUE_PLACEHOLDER.sub(substitute_value, text)
 
 
-def for_student(entry: CatalogEntry, sheet: Sheet, template: Notebook | None = None) -> Notebook:
-    """Return a student's notebook, with their numbers and without solutions.
-
-    Args:
-        entry: The sheet's entry in the catalog.
-        sheet: The sheet with the student's numbers.
-        template: The source notebook in the sheet's language, which is not modified. None loads it
-            from `folder()`.
-    """
-    notebook = _without_solutions(_personalize(entry, sheet, template=template))
+def for_student(entry: CatalogEntry, sheet: Sheet) -> Notebook:
+    """Return a student's notebook, with their numbers and without solutions."""
+    notebook = _without_solutions(_personalize(entry, sheet))
     notebook = _with_own_cells(notebook, entry)
     if sheet.language != ENGLISH or isinstance(entry, OwnSheet):
         notebook["metadata"]["redislab"]["fingerprints"] = fingerprints(notebook)
@@ -254,8 +247,8 @@ def for_instructor(entry: CatalogEntry, sheet: Sheet) -> Notebook:
             set_text(cell, markers.without(text_of(cell), markers.HIDDEN_TESTS).rstrip("\n"))
         cells.append(cell)
         if name := question_of(cell):
-            notes = _markdown_cell(f"{cell.get('id', name)}-notes", instructor_notes(sheet, name))
-            cells.append(notes)
+            cell_id = f"{cell.get('id', name)}-notes"[:64]
+            cells.append(own_cells.new_cell("markdown", cell_id, instructor_notes(sheet, name), {}))
     notebook["cells"] = cells
     notebook["metadata"]["redislab"]["edition_for"] = "instructor"
     return _with_own_cells(notebook, entry, solved=True)
@@ -294,8 +287,6 @@ def instructor_notes(sheet: Sheet, name: str) -> str:
 
 def examples() -> str:
     """Return all sheets with one worked example each, as Markdown in the current language."""
-    from redislab.sheets.catalog import SHEETS
-
     return "\n\n".join(_example(each) for each in SHEETS.values())
 
 
@@ -336,11 +327,9 @@ def _collapse_blank_lines(text: str) -> str:
     return re.sub(r"\n{3,}", "\n\n", text.strip())
 
 
-def _personalize(
-    entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only", template: Notebook | None = None
-) -> Notebook:
+def _personalize(entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only") -> Notebook:
     """Return the source with one student's numbers, ID and seed, and without its comments."""
-    original = dict(template or source(entry, sheet.edition, language=sheet.language))
+    original = source(entry, sheet.edition, language=sheet.language)
     original["cells"] = [cell for cell in original["cells"] if not has_tag(cell, omit)]
     notebook = fill_in_values(original, sheet)
     for cell in notebook["cells"]:
@@ -366,12 +355,6 @@ def _personalize(
     return notebook
 
 
-def _markdown_cell(name: str, text: str) -> Cell:
-    cell: Cell = {"cell_type": "markdown", "id": name[:64], "metadata": {}, "source": []}
-    set_text(cell, text)
-    return cell
-
-
 def dumps(notebook: Notebook) -> str:
     """Serialize a notebook in the format that Jupyter writes."""
     return json.dumps(notebook, ensure_ascii=False, indent=1) + "\n"
@@ -387,8 +370,6 @@ def refreshed_source(entry: CatalogEntry) -> str:
 
 def main() -> None:
     """Put the sample student's values into all sources."""
-    from redislab.sheets.catalog import SHEETS
-
     for each in SHEETS.values():
         (folder() / f"{each.file}.ipynb").write_text(refreshed_source(each), encoding="utf-8")
 

@@ -37,7 +37,7 @@ def with_own_cells(notebook: dict[str, Any], sheet: OwnSheet, *, solutions: bool
     """Add the instructor's cells to a personalized `source_of`. Hidden tests are never added."""
     intro = [_handed_out(sheet, each, solutions) for each in sheet.intro if each.is_handed_out]
     if not (intro and "".join(intro[0]["source"]).startswith("# ")):
-        intro.insert(0, _cell("markdown", "title", f"# {sheet.title}", {}))
+        intro.insert(0, new_cell("markdown", "title", f"# {sheet.title}", {}))
     own = [_handed_out(sheet, each, solutions) for each in sheet.cells if each.is_handed_out]
     return notebook | {"cells": [*intro, *notebook["cells"], *own]}
 
@@ -56,7 +56,10 @@ def _setup(sheet: OwnSheet, language: str) -> list[Cell]:
             f'import redislab\n{code[:-1]}, language="{language}")\n'
             "redislab.set_language(sheet.language)"
         )
-    return [_cell("code", "", parameters, {"tags": ["parameters"]}), _cell("code", "", code, {})]
+    return [
+        new_cell("code", "", parameters, {"tags": ["parameters"]}),
+        new_cell("code", "", code, {}),
+    ]
 
 
 def _included(sheet: OwnSheet, load: Loader) -> Iterator[Cell]:
@@ -96,11 +99,14 @@ def _handed_out(sheet: OwnSheet, cell: OwnCell, solutions: bool) -> Cell:
         size = tr("*1 point*") if points == 1 else tr("*{points} points*", points=points)
         text = text.replace(POINTS, size)
     is_heading = cell.id.startswith("heading ")  # it has the number of its answer
-    made = _cell(cell.kind, f"{'heading' if is_heading else 'own'}-{cell.number}", text, metadata)
+    made = new_cell(
+        cell.kind, f"{'heading' if is_heading else 'own'}-{cell.number}", text, metadata
+    )
     return made | ({"attachments": dict(cell.attachments)} if cell.attachments else {})
 
 
-def _cell(kind: str, name: str, text: str, metadata: dict[str, Any]) -> Cell:
+def new_cell(kind: str, name: str, text: str, metadata: dict[str, Any]) -> Cell:
+    """Return a cell that has never run."""
     outputs: Cell = {"execution_count": None, "outputs": []} if kind == "code" else {}
     source = text.splitlines(keepends=True)
     return {"cell_type": kind, "id": name, "metadata": metadata, **outputs, "source": source}

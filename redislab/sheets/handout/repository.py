@@ -2,13 +2,13 @@
 
 import ipaddress
 import re
-import subprocess
 from pathlib import Path
 from urllib.parse import urlsplit
 
 import yaml
 
 import redislab
+from redislab.sheets.course.privacy import run_git
 
 _SCP_FORM = re.compile(r"([^/@:]+@[^/@:]+):/?(.+)")
 _CREDENTIALS = re.compile(r"(?i)(?<=^http://).*@|(?<=^https://).*@")
@@ -78,9 +78,4 @@ def _origin(root: Path) -> str:
     """Return the address of the remote `origin`, or ""."""
     if not (root / ".git").exists():  # Git would go on to a repository around this folder
         return ""
-    command = ["git", "remote", "get-url", "origin"]
-    try:
-        done = subprocess.run(command, cwd=root, capture_output=True, check=False)
-    except OSError:
-        return ""
-    return done.stdout.decode(errors="replace").strip()
+    return (run_git(root, "remote", "get-url", "origin") or "").strip()

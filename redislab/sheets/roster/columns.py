@@ -269,7 +269,7 @@ def _default_names(layout: Layout) -> list[int]:
 
 
 def _add_warnings(layout: Layout) -> None:
-    """Point out IDs that may change with the next export, and columns that were passed over."""
+    """Point out IDs that may change with the next export."""
     column = layout.ids[0]
     label = layout.label(column)
     if _holds_row_numbers(layout, column):
@@ -282,27 +282,10 @@ def _add_warnings(layout: Layout) -> None:
             "Moodle renumbers the participants for each assignment, so make and grade a sheet"
             " with the same assignment's worksheet, or choose other IDs with --id-column."
         )
-    elif column in layout.columns_with(known.NAME_AS_ID_HEADINGS) and (
-        better := _ids_by_values(layout)
-    ):
-        if column not in better:
+    elif column in layout.columns_with(known.NAME_AS_ID_HEADINGS):
+        better = _ids_by_values(layout)
+        if better and column not in better:
             layout.warnings.append(
                 f"Names serve as IDs. To use {layout.label(better[0])} instead, pass"
                 f" --id-column {better[0] + 1} both when you make sheets and when you grade them."
-            )
-    else:
-        before = layout.columns_with(known.NUMBER_HEADINGS) if layout.headings else range(column)
-        rank = id_rank(layout.heading(column))
-        layout.warnings.extend(
-            f"The row numbers in {layout.label(at)} are not used as IDs. If you handed out sheets"
-            f" under those numbers, pass --id-column {at + 1}."
-            for at in before
-            if rank != 0 and _holds_row_numbers(layout, at)
-        )
-        names = layout.columns_with(known.NAME_AS_ID_HEADINGS)
-        has_usual_id = layout.columns_with(frozenset().union(*known.ID_HEADING_GROUPS[:4]))
-        if names and not has_usual_id and rank is not None:
-            layout.warnings.append(
-                "If you handed out sheets that have names in place of these IDs, pass"
-                f" --id-column {names[0] + 1}."
             )

@@ -180,17 +180,13 @@ def _parse_json(text: str) -> dict[str, Any]:
 
 
 def _cells_of(notebook: dict[str, Any]) -> Iterator[dict[str, Any]]:
-    """Yield the cells, in the current notebook format or the one from before 2014."""
-    sheets = notebook.get("worksheets")
-    holders = [notebook, *(sheets if isinstance(sheets, list) else [])]
-    for holder in holders:
-        cells = holder.get("cells", []) if isinstance(holder, dict) else []
-        if isinstance(cells, list):
-            yield from (cell for cell in cells if isinstance(cell, dict))
+    cells = notebook.get("cells")
+    if isinstance(cells, list):
+        yield from (cell for cell in cells if isinstance(cell, dict))
 
 
 def _cell_source(cell: dict[str, Any]) -> str:
-    source = cell.get("source", cell.get("input", ""))
+    source = cell.get("source", "")
     text = text_of({"source": source}) if isinstance(source, str | list) else ""
     return text.replace("\r\n", "\n")
 

@@ -164,7 +164,7 @@ def test_commands_do_not_reach_real_files(functions, tmp_path, monkeypatch):
 
 def test_host_rejects_client_method_names_as_requests():
     with ReplicationLab(replicas=0) as lab:
-        host = Host(lab.run_for, None)
+        host = Host(lab.run_for)
         host.start_message((lab.client(),))
         methods = [name for name, _ in inspect.getmembers(redis.Redis, callable)]
         requests = [{"do": name, "with": [0]} for name in methods]

@@ -29,7 +29,7 @@ def test_more_files_need_no_more_git_commands_or_passes_over_the_ledger(tmp_path
         real = getattr(module, name)
         monkeypatch.setattr(module, name, lambda *a, **k: calls.append(name) or real(*a, **k))
 
-    count(privacy, "_git")
+    count(privacy, "run_git")
     count(outputs, "_read_ledger")
     count(outputs, "_write_ledger")
     for size in (2, 20):

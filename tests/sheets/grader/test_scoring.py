@@ -2,7 +2,7 @@
 
 import pytest
 
-from redislab.sheets.course.course_key import KeyMissingError, load_key
+from redislab.sheets.course.course_key import load_key
 from redislab.sheets.edition2.scoring import (
     Requirement,
     memory_requirement,
@@ -61,7 +61,7 @@ def test_student_id_ignores_case_spaces_and_leading_zeros_of_a_number():
 def test_course_key_is_created_once_and_only_on_request(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for missing in (None, "other.key", " "):
-        with pytest.raises(KeyMissingError):
+        with pytest.raises(ValueError, match=r"no course\.key|not found|is empty"):
             load_key(missing, may_create=False)
     key, _ = load_key(None, may_create=True)
     for given in (None, "course.key"):

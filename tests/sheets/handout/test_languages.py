@@ -251,10 +251,14 @@ def test_notebook_whose_two_runs_differ_needs_review(tmp_path, monkeypatch):
 
 @pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "language"), sweep(TRANSLATED_SHEETS, always=[("1", "zh")]))
-def test_blank_sheet_from_before_a_revised_translation_needs_no_review(tmp_path, name, language):
+def test_blank_sheet_from_before_a_revised_translation_needs_no_review(
+    tmp_path, monkeypatch, name, language
+):
     # An empty catalog stands for an earlier translation, in which every passage was different.
     template = translate_source(notebooks.source(SHEETS[name]), Catalog(), language)
-    notebook = notebooks.for_student(SHEETS[name], anns_sheet(name, language), template)
+    with monkeypatch.context() as earlier:
+        earlier.setattr(notebooks, "source", lambda *_, **__: template)
+        notebook = notebooks.for_student(SHEETS[name], anns_sheet(name, language))
     grade = grading.grade_task(hand_in(tmp_path, notebook), grading.Limits())
     assert (grade.points, grade.notes, grade.language) == (0, (), language)
     assert not any(mark.answer.startswith("\n#") for mark in grade.marks)

@@ -227,9 +227,7 @@ def test_the_description_names_the_columns_and_every_skipped_row(tmp_path):
     ("text", "remark"),
     [
         ("Nr,Name\n1,Ida\n2,Max\n", "look like row numbers"),
-        ("No.,ID\n1,70001\n2,70002\n", "pass --id-column 1"),
         ("Name,Kod\nIda,70001\n", "pass --id-column 2"),
-        ("Name,Roll No\nIda,70001\n", "pass --id-column 1"),
         (
             "id,name,login\n7,Ida,il\n,Max,mr\n",
             'Row 3 has nothing in column 1 "id", so its ID is mr',

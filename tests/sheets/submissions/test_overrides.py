@@ -173,7 +173,9 @@ def test_a_hold_on_any_version_outlasts_full_points(tmp_path, held_version, ques
     marks = tuple(Mark(q.name, q.points, q.points) for q in Sheet("5").questions.values())
     possible = sum(each.possible for each in marks)
     graded = [Grade(ROSTER[0], "5", possible, marks, each.name) for each in batch.tasks]
-    graded[held_version] = graded[held_version].held_for("it asks for solutions", question=question)
+    graded[held_version] = replace(
+        graded[held_version], holds=(Note("it asks for solutions", question),)
+    )
     grade = finalize_grades(batch, versions_of(batch, graded), overrides_of(tmp_path, *rows))[0]
     assert (grade.held, len(grade.holds), grade.remarks) == (held, held, ())
 
