@@ -60,7 +60,7 @@ overrides:
     {NO_STUDENT},3,,,demo.ipynb,My own test         leaves a file out
 
 limits:
-  a notebook: {BYTES_MAX // 1_000_000} MB, and {VERSIONS_MAX} versions per student
+  a single file: {BYTES_MAX // 1_000_000} MB, and {VERSIONS_MAX} versions per student
   a student's zip file: {UPLOAD_MAX.files:,} files and {UPLOAD_MAX.megabytes:,} MB unpacked
   the whole download: {DOWNLOAD_MAX.files:,} files and {DOWNLOAD_MAX.megabytes:,} MB unpacked
   nested zip files: {DEPTH_MAX} levels

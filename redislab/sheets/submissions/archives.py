@@ -15,10 +15,11 @@ import zlib
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
+from functools import partial
 from pathlib import Path, PurePosixPath
-from typing import Any
+from typing import IO, Any
 
 from redislab.sheets.submissions.submission import (
     BYTES_MAX,
@@ -83,6 +84,7 @@ class File:
         lost: Whether the file may contain a sheet that could not be read.
         solutions: Whether the file is the instructor's edition of a sheet.
         digest: The checksum of its content, or "" if it wasn't read.
+        copy: That checksum, if it was only copied, as a PDF is.
         source: The name of the folder or zip file that `parts` start in.
         shared: The folders around all files of that download, which name no sender.
         encoding: The `--encoding` that it needed.
@@ -99,6 +101,7 @@ class File:
     lost: bool = False
     solutions: bool = False
     digest: str = ""
+    copy: str = ""
     source: str = ""
     shared: PathParts = ()
     encoding: str | None = None
@@ -166,7 +169,7 @@ def collect(
             non-UTF-8 names.
         ignore: The instructor's own files and folders, which are not submissions.
         encoding: The encoding of the files and names that aren't UTF-8; None guesses it.
-        copies: A folder that gets a copy of each file that is read, named by its `File.digest`.
+        copies: A folder that gets a copy of each file within the limits, named by its checksum.
         parsed: Spares a sheet a second parse, and gets the new ones.
 
     Raises:
@@ -184,6 +187,8 @@ def collect(
                 raise ValueError(f"cannot grade {source}: {found[0].reason}")
         else:
             found = reader.read_file(source, reader.decode_path(os.fsencode(source.name)), 0, None)
+            if found[0].work is None and (other := _skip_if_wrong_type(found[0].parts)):
+                found = [replace(other, copy=found[0].digest)]
             around = source.resolve().parent.name
     found = sorted((x for x in found if not is_litter(x.parts[-1])), key=lambda x: x.origin)
     shared = set.intersection(*({*x.parts[:-1]} for x in found)) if len(found) > 1 else ()
@@ -235,6 +240,13 @@ class _Budget:
         if self._used["size"] > self._quota.megabytes * 1_000_000:
             raise _OverQuotaError(f"the zip file unpacks to more than {self._quota.megabytes:,} MB")
 
+    def allows_copy(self, size: int) -> bool:
+        """Count a file that is only copied, if it fits. It takes no room from the notebooks."""
+        if size > BYTES_MAX or self._used["copies"] + size > self._quota.megabytes * 1_000_000:
+            return False
+        self._used.update(copies=size)
+        return True
+
 
 @dataclass
 class _Reader:
@@ -246,6 +258,7 @@ class _Reader:
     encoding: str | None
     copies: Path | None
     parsed: Parsed | None
+    room: _Budget = field(default_factory=partial(_Budget, DOWNLOAD_MAX))
 
     def read_folder(self, path: Path, parts: PathParts) -> Iterator[File]:
         try:
@@ -266,9 +279,24 @@ class _Reader:
             elif not child.is_file():
                 yield File(inner, reason="it is a link or a special file", lost=True)
             elif skipped := _skip_if_wrong_type(inner):
+                if not child.is_symlink():
+                    skipped = self._copied(skipped, partial(child.open, "rb"), child.stat().st_size)
                 yield skipped
             else:
                 yield from self.read_file(child, inner, 0, None)
+
+    def _copied(self, file: File, opener: Callable[[], IO[Any]], size: int) -> File:
+        """Copy a file that isn't a notebook, unless it is too large or damaged."""
+        if self.copies is None or not self.room.allows_copy(size):
+            return file
+        try:
+            with opener() as opened:
+                data = opened.read(size)
+        except _CORRUPT_ZIP_ERRORS:
+            return file
+        checksum = hashlib.sha256(data).hexdigest()
+        (self.copies / checksum).write_bytes(data)
+        return replace(file, copy=checksum)
 
     def read_file(
         self, path: Path, parts: PathParts, depth: int, budget: _Budget | None
@@ -316,15 +344,19 @@ class _Reader:
                 continue
             names = self.decode_path(_raw_name(member))
             inner = (*parts, *names)
-            skipped = _skip_if_hidden(parts, names)
-            if skipped is None:
-                skipped = _skip_if_wrong_type(inner) or _skip_if_not_extractable(member, inner)
-                # zipfile never returns more than the declared size.
-                budget.spend(1, 0 if skipped else member.file_size)
-            if skipped is None:
-                to_extract.append((member, inner))
-            else:
+            if hidden := _skip_if_hidden(parts, names):
+                found.append(hidden)
+                continue
+            other, refused = _skip_if_wrong_type(inner), _skip_if_not_extractable(member, inner)
+            size = member.file_size  # zipfile never returns more
+            if other and not refused and budget.allows_copy(size):
+                other = self._copied(other, partial(archive.open, member), size)
+            if skipped := other or refused:
+                budget.spend(1, 0)
                 found.append(skipped)
+            else:
+                budget.spend(1, size)
+                to_extract.append((member, inner))
         for member, inner in to_extract:
             target = self.scratch / f"{depth}{_suffix(inner[-1])}"
             with target.open("wb") as out:
@@ -360,12 +392,8 @@ def _raw_name(member: zipfile.ZipInfo) -> bytes:
     """Return the bytes of a member's name, in UTF-8 if the zip file has that form."""
     if member.flag_bits & 0x800:
         return member.orig_filename.encode("utf-8")
-    extra = member.extra
-    while len(extra) >= 4:
-        kind, size = struct.unpack_from("<HH", extra)
-        if kind == 0x7075 and size > 5:  # Info-ZIP Unicode Path: version, CRC, name
-            return extra[9 : 4 + size]
-        extra = extra[4 + size :]
+    if member.filename != zipfile.ZipInfo(member.orig_filename).filename:
+        return member.filename.encode("utf-8")  # zipfile has found Info-ZIP's Unicode path
     return member.orig_filename.encode("cp437")
 
 

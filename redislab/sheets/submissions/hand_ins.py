@@ -5,11 +5,12 @@
     hand-ins/sheet-3/unassigned/...
 
 A name depends only on the file, so two copies of the folder merge without a loss. A file has an
-`.about` for each way in which it came, and one that wasn't read, such as a PDF, has nothing else.
+`.about` for each way in which it came, and one that couldn't be copied has nothing else.
 """
 
 import hashlib
 import json
+import re
 import unicodedata
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
@@ -31,7 +32,7 @@ from redislab.sheets.submissions.uploaders import uploader_in
 FOLDER = "hand-ins"
 FORMAT_VERSION = 1
 """The format version of an `.about` file."""
-_ORIGIN = ("parts", "source", "shared", "encoding", "uploaded", "filed_under")
+_ORIGIN = ("parts", "source", "shared", "encoding", "uploaded", "filed_under", "copy")
 _UNREAD = ("digest", "reason", "lost", "old_grade")
 
 
@@ -124,24 +125,24 @@ class HandIns:
             sheet: The name of the sheet.
             stored: The files that it has already.
             new: The files from `without_known`.
-            copies: The folder with their contents, each named by its digest.
+            copies: The folder with their contents, each named by its checksum.
         """
         folder, now = self.root / f"sheet-{sheet}", datetime.now(UTC).isoformat(" ")
         privacy.make_private_folder(folder)
         by_content = {}
         for file in stored:
             if not file.stored.endswith(".about") and (path := self._home / file.stored).is_file():
-                by_content[path.parent, file.digest] = path
+                by_content[path.parent, _content(file)] = path
         for file, student in new:
             about = {name: getattr(file, name) for name in _ORIGIN}
             path = self._home / file.stored
             if not file.stored:
                 place = folder / (folder_name(student) if student else UNASSIGNED)
-                copy = copies / file.digest
+                copy = copies / (file.digest or file.copy)
                 path = place / _stored_name(file, is_read=copy.is_file())
                 about["filed_under"] = place.name.partition(" ")[0]
                 if copy.is_file():
-                    path = by_content.setdefault((place, file.digest), path)
+                    path = by_content.setdefault((place, _content(file)), path)
                     _write_once(path, copy.read_bytes())
                 else:
                     about |= {name: getattr(file, name) for name in _UNREAD}
@@ -170,15 +171,21 @@ def without_known(given: Sequence[File], stored: Sequence[File]) -> list[File]:
 
 
 def _identity(file: File) -> object:
-    return file.origin, uploader_in([file.source]), file.work is None
+    return file.origin, uploader_in([file.source]), file.work is None, file.copy
+
+
+def _content(file: File) -> object:
+    return file.digest or (file.copy, file.reason)
 
 
 def _stored_name(file: File, *, is_read: bool) -> str:
     name = PurePosixPath(file.parts[-1].strip())
-    suffix = safe_name(name.suffix.lower())[:5] or "file"
-    if is_read and f".{suffix}" not in EXTENSIONS:
-        suffix = "ipynb"
-    return f"{safe_name(name.stem) or 'file'}-{file.version}.{suffix}"
+    suffix = name.suffix.lower()  # it decides whether the copy is read
+    if is_read and not file.copy and suffix not in EXTENSIONS:
+        suffix = ".ipynb"
+    elif not re.fullmatch(r"\.[a-z0-9]{1,10}", suffix):
+        suffix = ".file"
+    return f"{safe_name(name.stem) or 'file'}-{file.copy[:6] or file.version}{suffix}"
 
 
 def _write_once(path: Path, data: bytes) -> None:

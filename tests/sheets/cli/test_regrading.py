@@ -326,8 +326,8 @@ class TestClassList:
         grade("in")
         assert "scan" in attention(grade("late", "--missing-zero"))
         assert points() == ["2", "1", ""]
-        (about,) = Path("hand-ins/sheet-5/unassigned").iterdir()
-        about.unlink()
+        (scan,) = Path("hand-ins/sheet-5/unassigned").glob("*.pdf")
+        scan.unlink()
         assert "Nothing needs your attention" in grade("late", "--missing-zero")
         assert points() == ["2", "1", "0"]
 
@@ -544,3 +544,44 @@ def test_sheets_with_code_are_refused_without_a_package(grade, runs, monkeypatch
         output = grade(f"in{sheet}", sheet=sheet, code=2 * has_code)
         assert (f"pip install {package}" in output) == has_code
     assert len(runs) == 3
+
+
+@pytest.mark.parametrize("name", ["scan.pdf", "work.rar", "work.ipynb~"])
+@pytest.mark.parametrize("form", ["folder", "zip", "file"])
+def test_a_file_that_is_no_notebook_can_be_moved_and_deleted(grade, name, form):
+    write_files(Path("in"), {f"Ada Lund {name}": b"first"})
+    source = {
+        "folder": "in",
+        "zip": shutil.make_archive("all", "zip", "in"),
+        "file": f"in/Ada Lund {name}",
+    }
+    for _ in range(2):
+        assert "41 Ada Lund has no grade yet" in grade(source[form], "--sheet", "5")
+    (copy,) = Path("hand-ins/sheet-5").glob("41*/*[!t]")
+    assert copy.read_text("utf-8") == "first"
+    assert copy.suffix == Path(name).suffix.replace("ipynb~", "file")
+    moved = move(copy, "42")
+    output = grade(source[form], "--sheet", "5")
+    assert "42 Ben Roy has no grade yet" in output
+    assert "41 Ada Lund has no grade yet" not in output
+    moved.unlink()
+    assert "Nothing needs your attention" in grade(None, "--sheet", "5")
+
+
+def test_other_files_are_all_copied_and_hide_no_notebook(grade):
+    hand_in("in", "41", "worth 2")
+    shutil.copy("in/sheet-5-41.ipynb", "in/sheet-5-41.bak")
+    for text in ("first", "second"):
+        write_files(Path("in"), {"41.pdf": text.encode()})
+        grade("in")
+    assert points() == ["2", "", ""]
+    assert {x.read_text("utf-8") for x in Path("hand-ins").rglob("*.pdf")} == {"first", "second"}
+
+
+def test_a_file_that_is_too_large_to_copy_is_listed_and_costs_no_grade(grade):
+    hand_in("in", "41", "worth 2")
+    with Path("in/41.mp4").open("wb") as video:
+        video.truncate(50_000_001)
+    assert "not a notebook" in grade(shutil.make_archive("all", "zip", "in"))
+    assert points() == ["2", "", ""]
+    assert not list(Path("hand-ins").rglob("*.mp4"))
