@@ -45,8 +45,7 @@ def _eviction_policy(_: Numbers, answer: str) -> str:
 def _slow_failover(numbers: Numbers, program: Callable[..., object]) -> str:
     verdict = survivor_trial(numbers, program, down_after_ms=_SLOW_DETECTION_MS)
     setup = tr(
-        "The Sentinels took {seconds:g} s to notice the failure.",
-        seconds=_SLOW_DETECTION_MS / 1000,
+        "The Sentinels took {seconds:g} s to notice the failure.", seconds=_SLOW_DETECTION_MS / 1000
     )
     return "" if verdict.share == 1 else join_sentences([setup, verdict.words])
 

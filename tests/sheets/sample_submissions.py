@@ -28,12 +28,13 @@ def moodle_path(name, number, file="x.ipynb"):
     return f"{name}_{number}_assignsubmission_file/{file}"
 
 
-def zipped(files):
-    """Return a zip file of `files`, in which a dict stands for another zip file."""
+def zipped(files, day=None):
+    """Return a zip file of `files`, in which a dict stands for another. `day` is in May."""
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as archive:
         for name, data in files.items():
-            archive.writestr(name, zipped(data) if isinstance(data, dict) else data)
+            member = zipfile.ZipInfo(name, (2026, 5, day, 12, 0, 0)) if day else name
+            archive.writestr(member, zipped(data) if isinstance(data, dict) else data)
     return out.getvalue()
 
 

@@ -232,12 +232,7 @@ class Database:
         """Return a row's value, or None if there is no such row."""
         return (await self.read_versioned(key, primary=primary))[0]
 
-    async def read_versioned(
-        self,
-        key: str,
-        *,
-        primary: bool = False,
-    ) -> tuple[str | None, int]:
+    async def read_versioned(self, key: str, *, primary: bool = False) -> tuple[str | None, int]:
         """Return a row's value and its version."""
         value, version = await self._query(_as_text(key), None)
         return value, version

@@ -32,12 +32,12 @@ from redislab.sheets.roster.classlist import ClassListError
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.archives import File, collect
 from redislab.sheets.submissions.hand_ins import HandIns, without_known
-from redislab.sheets.submissions.matching import match_files, with_known_sheet
+from redislab.sheets.submissions.matching import full_name, match_files, with_known_sheet
 from redislab.sheets.submissions.override_file import DEFAULT_FILE, find_overrides
 from redislab.sheets.submissions.overrides import Overrides
-from redislab.sheets.submissions.records import SubmissionBatch, Task
-from redislab.sheets.submissions.upload_times import upload_times
-from redislab.sheets.submissions.uploaders import Directory, uploader_in
+from redislab.sheets.submissions.records import Flag, SubmissionBatch, Task
+from redislab.sheets.submissions.upload_times import not_downloaded, upload_times, with_time
+from redislab.sheets.submissions.uploaders import Directory
 
 type Grader = Callable[..., Iterable[Grade]]
 """A function like `grading.grade`."""
@@ -145,16 +145,11 @@ class _Course:
             raise ValueError(
                 f"{source} has only the blank sheets that `make` wrote: name the hand-ins"
             )
-        times, given = upload_times(self.roster), []
         for file in found:
             if file.work and file.work.encoding_note:
                 print_line(f"{file.name}: {file.work.encoding_note}")
-            uploader = uploader_in((*file.parts, file.source))
-            is_moodle = uploader and uploader.platform == "Moodle"
-            uploaded = times.get(uploader.account, "") if uploader and is_moodle else ""
-            if file.name not in blank:
-                given.append(replace(file, uploaded=uploaded))
-        return given
+        times = upload_times(self.roster)
+        return [with_time(file, times) for file in found if file.name not in blank]
 
     def known(self, file: File) -> File:
         """Return a file with the canonical name of its sheet."""
@@ -185,8 +180,9 @@ class _Course:
 
     def store(self, given: Sequence[File], copies: Path) -> list[SubmissionBatch]:
         """Store the given files once every check has passed, and return each sheet's batch."""
-        plans = []
-        for sheet in self._sheets(given):
+        plans, sheets = [], self._sheets(given)
+        self._check_places(sheets)
+        for sheet in sheets:
             own = []
             for file in given:
                 work = self.known(file).work
@@ -209,8 +205,20 @@ class _Course:
                 batches[at] = self._match(batch.sheet, self.hand_ins.read(batch.sheet))
         return batches
 
+    def _check_places(self, sheets: Sequence[str]) -> None:
+        """Raise ValueError if `hand-ins` has a file where the run for its sheet doesn't look."""
+        root, source, folders = self.hand_ins.root, self.options.folder, self.hand_ins.folders()
+        ignore = [*self.inputs, *self.files.paths, *(folders[x] for x in sheets if x in folders)]
+        for path, place in self.hand_ins.misplaced(ignore):
+            is_given = source and path.resolve().is_relative_to(source.resolve())
+            if not is_given or any(map(path.is_relative_to, folders.values())):
+                raise ValueError(
+                    f"{path} would count for nobody: move it to its student's folder in {place}, or"
+                    f" out of {root}. To merge two copies, run `cp -R OTHER/hand-ins/. {root}`"
+                )
+
     def _match(self, sheet: str, files: Sequence[File]) -> SubmissionBatch:
-        return match_files(
+        batch = match_files(
             [self.known(file) for file in files],
             self.key,
             self.students,
@@ -221,6 +229,13 @@ class _Course:
             overrides=self.overrides,
             own=self.own,
         )
+        origins = self.hand_ins.origins(sheet).values()
+        for student in not_downloaded(self.roster, origins) if self.roster else []:
+            batch.flags.append(Flag(student, "Moodle has a later upload", "always"))
+            batch.warnings.append(  # an override would hide the flag
+                f"Moodle has a later upload of {full_name(student)}: download the files again."
+            )
+        return batch
 
     def _checked(self, batch: SubmissionBatch) -> SubmissionBatch:
         """Return a batch, or raise ValueError if anything is wrong that needs no notebook run."""

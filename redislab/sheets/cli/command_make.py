@@ -10,6 +10,7 @@ from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
 from redislab.sheets.cli.options import Options
 from redislab.sheets.cli.student_sheets import StudentSheets, own_sheet_of
+from redislab.sheets.course import privacy
 from redislab.sheets.course.course_key import KEY_FILE, key_file, load_key
 from redislab.sheets.course.outputs import (
     LEDGER_FILE,
@@ -17,12 +18,6 @@ from redislab.sheets.course.outputs import (
     record_edition,
     record_encoding,
     recorded_encoding,
-)
-from redislab.sheets.course.privacy import (
-    keep_private,
-    list_paths,
-    make_private_folder,
-    require_ignored,
 )
 from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.handout.moodle_zip import MoodleZip
@@ -53,7 +48,7 @@ def roster_of(options: Options) -> Roster | None:
         if options.id_column or options.name_column:
             raise ValueError("--id-column and --name-column need a class list: add --students")
         return None
-    keep_private([options.students])
+    privacy.keep_private([options.students])
     roster = read_roster(
         options.students,
         id_column=options.id_column,
@@ -113,7 +108,7 @@ def make(options: Options) -> int:
     unwritten = [path for path in pages if path.suffix not in suffixes and path.is_file()]
     outputs.check([*paths, *filter(outputs.is_outdated, unwritten)])
     sheets.prepare([each.id for each in students])
-    make_private_folder(out)
+    privacy.make_private_folder(out)
     if options.force:
         _remove_outdated_pages(outputs, unwritten)
     progress = Progress("made", len(students))
@@ -183,7 +178,7 @@ def answers(options: Options) -> int:
 def _key_for_make(options: Options, out: Path, paths: list[Path]) -> str:
     """Return the key from its file, or create one if this is a new course that `make` can write."""
     if file := key_file(options.key):
-        require_ignored([file, file.resolve().with_name(LEDGER_FILE)])
+        privacy.require_ignored([file, file.resolve().with_name(LEDGER_FILE)])
     elif options.key is not None:
         raise ValueError(
             f"course key file not found: {options.key}. Leave out --key to use or create"
@@ -199,7 +194,7 @@ def _key_for_make(options: Options, out: Path, paths: list[Path]) -> str:
     else:
         # No file can have been made with a key that doesn't exist yet.
         Outputs("make", "no key", force=options.force).check(paths)
-        require_ignored([Path(LEDGER_FILE)])
+        privacy.require_ignored([Path(LEDGER_FILE)])
     return _load_course_key(options, may_create=True)
 
 
@@ -208,11 +203,11 @@ def _remove_outdated_pages(outputs: Outputs, pages: list[Path]) -> None:
     if outdated := list(filter(outputs.is_outdated, pages)):
         for path in outdated:
             path.unlink()
-        print_line(f"Deleted the pages for another key or edition: {list_paths(outdated)}")
+        print_line(f"Deleted the pages for another key or edition: {privacy.list_paths(outdated)}")
     if unknown := [path for path in pages if path.exists() and not outputs.is_own(path)]:
         print_line(
-            f"Kept {list_paths(unknown)}: edited, or made by something else. Don't hand these out,"
-            " because their numbers may differ from the new notebooks'."
+            f"Kept {privacy.list_paths(unknown)}: edited, or made by something else. Don't hand"
+            " these out, because their numbers may differ from the new notebooks'."
         )
 
 

@@ -15,7 +15,6 @@ from redislab.sheets.grader.results import Outcome
 from redislab.sheets.submissions.matching import full_name
 from redislab.sheets.submissions.override_file import COLUMNS
 from redislab.sheets.submissions.overrides import NO_STUDENT
-from redislab.sheets.submissions.records import SubmissionBatch
 
 
 def details(outcome: Outcome) -> Iterator[str]:
@@ -86,11 +85,12 @@ def _items(outcome: Outcome, label: str) -> Iterator[str]:
     for grade in outcome.grades:
         yield from grade.warnings
     if outcome.export and outcome.export.kept:
-        lines = []
+        lines, missing = [], {each.student for each in outcome.grades if each.is_missing}
         for student, kept in outcome.export.kept.items():
-            lines.append(f"{full_name(student)} has {kept.cell}, but earned {kept.points}")
-        heading = f"These cells of the gradebook stay{label}. --replace-grades replaces numbers:"
-        yield _with_details(heading, lines)
+            ours = "no hand-in" if student in missing else f"earned {kept.points}"
+            lines.append(f"{full_name(student)} has {kept.cell}, but {ours}")
+        advice = ". --replace-grades replaces numbers" if outcome.export.is_replaceable else ""
+        yield _with_details(f"These cells of the gradebook stay{label}{advice}:", lines)
     if waiting := [x for x in outcome.grades if len(_undecided(x)) < len(x.holds)]:
         yield (
             f"The answers in words of {plural(len(waiting), 'student')} have no points yet: enter"
@@ -127,7 +127,8 @@ def _example_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
     for grade in filter(_undecided, outcome.grades):
         if len(grade.candidates) > 1:
             versions.update(grade.candidates)
-            yield from _rows_for_versions(grade, batch)
+            for name in [each for each in grade.candidates if each in batch.strays]:
+                yield NO_STUDENT, batch.sheet, "", "", name, "Unreadable"
         elif grade.candidates:
             questions, number = _undecided(grade), ""
             if "" not in questions:
@@ -136,20 +137,6 @@ def _example_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
     for name in batch.unmatched:
         if name not in versions:
             yield "STUDENT", batch.sheet, "", "", name, "REASON"
-
-
-def _rows_for_versions(grade: Grade, batch: SubmissionBatch) -> Iterator[tuple[str, ...]]:
-    """Yield rows that leave out all versions but the readable one that was stored last."""
-    ranks = {}
-    for name in grade.candidates:
-        ranks[name] = (name not in batch.strays, batch.files[name].arrival)
-    last = max(ranks.values())
-    for name, rank in ranks.items():
-        if rank < last:
-            reason = "An earlier version" if rank[0] else "Unreadable"
-            yield NO_STUDENT, batch.sheet, "", "", name, reason
-    if list(ranks.values()).count(last) > 1:
-        yield NO_STUDENT, batch.sheet, "", "", "FILE", f"An earlier version of {grade.student.id}"
 
 
 def _with_details(heading: str, lines: Sequence[str]) -> str:

@@ -12,12 +12,7 @@ import secrets
 from pathlib import Path
 
 from redislab import paths
-from redislab.sheets.course.privacy import (
-    keep_private,
-    require_ignored,
-    restrict_to_owner,
-    write_private,
-)
+from redislab.sheets.course import privacy
 
 KEY_FILE = "course.key"
 
@@ -59,8 +54,8 @@ def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
             raise ValueError("the key is empty")
         return key_or_path.strip(), "--key names no file, so that text itself is the key."
     if path.is_file():
-        restrict_to_owner(path)
-        keep_private([path])
+        privacy.restrict_to_owner(path)
+        privacy.keep_private([path])
         key = path.read_text(encoding="utf-8-sig").strip()
         if not key:
             raise ValueError(f"{path} is empty")
@@ -71,6 +66,6 @@ def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
             " file with --key"
         )
     key = secrets.token_hex(16)
-    require_ignored([path])
-    write_private(path, f"{key}\n".encode())
+    privacy.require_ignored([path])
+    privacy.write_private(path, f"{key}\n".encode())
     return key, f"Created {KEY_FILE}. Keep this file, because you need it to grade the sheets."

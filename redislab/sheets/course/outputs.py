@@ -107,9 +107,8 @@ class Outputs:
     def has_written(self, path: Path, data: bytes) -> bool:
         """Return whether a file exists, and had this content before any edits."""
         path = path.resolve()
-        return path.is_file() and self._ledger(path.parent)["files"].get(path.name) == self._entry(
-            data
-        )
+        recorded = self._ledger(path.parent)["files"].get(path.name)
+        return path.is_file() and recorded == self._entry(data)
 
     def is_outdated(self, path: Path) -> bool:
         """Return whether a file is this command's unedited output, made for another purpose."""

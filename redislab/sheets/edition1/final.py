@@ -176,8 +176,7 @@ def _solve_unreachable_keys(numbers: Numbers) -> Solution:
         mistakes=(
             Mistake(keys - found, tr("That's the number of keys that can still be read.")),
             Mistake(
-                keys,
-                tr("With cluster-require-full-coverage no, the other masters keep serving."),
+                keys, tr("With cluster-require-full-coverage no, the other masters keep serving.")
             ),
         ),
     )

@@ -123,11 +123,7 @@ def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
         return Verdict(0.0, "Redis makes no backlog below 16 kB. The answer is asked for in bytes.")
     if answer > 2.5 * missed:
         return Verdict(0.5, "That is enough, but more than two and a half times what is needed.")
-    config = {
-        "repl-timeout": 5,
-        "repl-ping-replica-period": 1,
-        "repl-backlog-size": round(answer),
-    }
+    config = {"repl-timeout": 5, "repl-ping-replica-period": 1, "repl-backlog-size": round(answer)}
     with ReplicationLab(replicas=1, seed=numbers["_seed"], config=config) as lab:
         found = outage(lab, numbers["seconds"], numbers["rate"], value_bytes=8000)
     if found.verdict == "partial":

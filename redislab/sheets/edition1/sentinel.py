@@ -41,9 +41,7 @@ def _generate_downtime_from_log_params(draw: Draw) -> Numbers:
 def _solve_downtime_from_log(numbers: Numbers) -> Solution:
     down_after = numbers["down_after_ms"] / 1000
     with SentinelLab(
-        seed=numbers["_seed"],
-        down_after_ms=numbers["down_after_ms"],
-        service=numbers["service"],
+        seed=numbers["_seed"], down_after_ms=numbers["down_after_ms"], service=numbers["service"]
     ) as lab:
         lab.run_for(numbers["_quiet"])
         killed = lab.now

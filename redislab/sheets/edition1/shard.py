@@ -239,8 +239,7 @@ def _solve_ejection_time(numbers: Numbers) -> Solution:
                 timeout, tr("The proxy ejects a server only after server_failure_limit failures.")
             ),
             Mistake(
-                numbers["retry"],
-                tr("That is how long an ejected server stays out of the pool."),
+                numbers["retry"], tr("That is how long an ejected server stays out of the pool.")
             ),
             Mistake((limit - 1) * timeout, tr("The last failure also takes a full timeout.")),
         ),

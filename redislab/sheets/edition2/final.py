@@ -11,9 +11,7 @@ from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.sheets.edition1 import final as first
-from redislab.sheets.edition1.final import (
-    members_of,
-)
+from redislab.sheets.edition1.final import members_of
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
 from redislab.sheets.edition2.sentinel import partition_outcome_question  # noqa: F401

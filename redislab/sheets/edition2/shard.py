@@ -10,10 +10,7 @@ from redislab.i18n import tr, tr_noop
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.ring import Ring
 from redislab.sheets.edition1 import shard as first
-from redislab.sheets.edition1.shard import (
-    keys_by_user,
-    proxy_spec,
-)
+from redislab.sheets.edition1.shard import keys_by_user, proxy_spec
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
 from redislab.sheets.questions import Numbers, Solution, Verdict

@@ -60,6 +60,7 @@ class Export:
     data: bytes
     notes: tuple[str, ...]
     kept: Mapping[Student, Kept]
+    is_replaceable: bool  # whether `replace_grades` would change one of them
 
 
 def export(
@@ -96,7 +97,8 @@ def export(
         Format.PLAIN: _export_plain,
     }[roster.layout.format]
     data = write(draft).encode()
-    return Export(data, tuple(draft.notes), draft.kept)
+    old = [_grade_in(kept.cell) for each, kept in draft.kept.items() if each.id not in missing]
+    return Export(data, tuple(draft.notes), draft.kept, any(each is not None for each in old))
 
 
 @dataclass

@@ -85,7 +85,8 @@ def _in_pool(
     pool = ProcessPoolExecutor(jobs, get_context("spawn"), gc.set_threshold, (20_000,))
     done = set()
     try:
-        futures = {pool.submit(grade_task, task, limits): n for n, task in enumerate(tasks)}
+        with _ctrl_c(waits=True):  # the workers start here, and inherit it
+            futures = {pool.submit(_in_worker, task, limits): n for n, task in enumerate(tasks)}
         for future in as_completed(futures):
             if not isinstance(future.exception(), BrokenProcessPool):
                 done.add(futures[future])
@@ -95,6 +96,23 @@ def _in_pool(
     finally:
         pool.shutdown(cancel_futures=True)
     unfinished += [task for n, task in enumerate(tasks) if n not in done]
+
+
+def _in_worker(task: Task, limits: Limits) -> Grade:
+    with _ctrl_c(waits=False):  # anywhere else, a worker would print a traceback
+        return grade_task(task, limits)
+
+
+@contextmanager
+def _ctrl_c(*, waits: bool) -> Iterator[None]:
+    mask = getattr(signal, "pthread_sigmask", None)  # Windows has none
+    try:
+        if mask:
+            mask(signal.SIG_BLOCK if waits else signal.SIG_UNBLOCK, [signal.SIGINT])
+        yield
+    finally:
+        if mask:
+            mask(signal.SIG_UNBLOCK if waits else signal.SIG_BLOCK, [signal.SIGINT])
 
 
 def _died(task: Task, sheet: Sheet, _handed_out: Sheet) -> Grade:

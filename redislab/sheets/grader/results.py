@@ -1,6 +1,6 @@
 """Turn graded notebooks into one grade per student, as a function of the arguments alone."""
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -168,14 +168,11 @@ def _with_warnings(
 
 
 def _versions_note(ranked: list[Version]) -> str:
-    names = Counter(each.grade.file.rpartition("/")[2] for each in ranked)
     shown = []
     for each in ranked:
         grade, name = each.grade, each.grade.file.rpartition("/")[2]
         if each.assigned:  # its name may be another student's
             name = tr("an assigned file")
-        elif names[name] > 1:
-            name = grade.file
         shown.append(
             tr(
                 "{file} ({points:g} of {possible})",

@@ -127,10 +127,8 @@ class WordsTable:
                     unneeded.append(rows.pop(number))
         if not wanted and not unneeded:
             return None
-        lines = list(rows.values())
-        for row in sorted(wanted.values(), key=lambda row: int(row["question"])):
-            line = [row.get(name, "") for name in headings]
-            lines.append(line)
+        new = sorted(wanted.values(), key=lambda row: int(row["question"]))
+        lines = [*rows.values(), *([row.get(name, "") for name in headings] for row in new)]
         return to_csv(lines, separator).encode("utf-8-sig")
 
 

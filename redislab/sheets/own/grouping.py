@@ -6,14 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from redislab.sheets.own_sheet import (
-    PLACEHOLDER,
-    POINTS,
-    CellError,
-    OwnCell,
-    OwnQuestion,
-    Role,
-)
+from redislab.sheets.own_sheet import PLACEHOLDER, POINTS, CellError, OwnCell, OwnQuestion, Role
 from redislab.sheets.selection import Selection
 
 _CODE_OR_HEADING = re.compile(r"(?s:```.*?```)|^(#{1,4}) +(.+?)[ #]*$", re.MULTILINE)

@@ -90,7 +90,7 @@ def _read_cell(path: Path, number: int, stored: Mapping[str, Any]) -> OwnCell:
     except ValueError as problem:
         raise CellError(path, number, stored["source"], str(problem)) from None
     images = stored["attachments"]
-    shown = {each: images[each] for each in images if _is_shown(each, visible)}
+    shown = {each: images[each] for each in images if f"attachment:{each}" in unquote(visible)}
     return OwnCell(number, name or f"given {number}", kind, role, text, visible, points, "", shown)
 
 
@@ -137,10 +137,6 @@ def _with_placeholders(path: Path, cell: OwnCell, variables: set[str]) -> OwnCel
 
     text, visible = _IN_BRACES.sub(spaced, cell.text), _IN_BRACES.sub(spaced, cell.visible)
     return replace(cell, text=text, visible=visible)
-
-
-def _is_shown(attachment: str, text: str) -> bool:
-    return f"attachment:{attachment}" in unquote(text)
 
 
 def _role_of(kind: str, metadata: Mapping[str, Any]) -> tuple[Role, str, float]:

@@ -89,9 +89,11 @@ class File:
         shared: The folders around all files of that download, which name no sender.
         encoding: The `--encoding` that it needed.
         uploaded: When it was uploaded, if Moodle's worksheet says so.
+        packed: The time in the zip file that it was downloaded in, on the platform's clock.
         stored: Its path from `hand-ins` on, or "" if it isn't there yet.
         filed_under: The first word of the folder that `grade` put it in, or None if it didn't.
-        arrival: When it was first stored. That only helps the instructor, and decides no grade.
+        filed_for: The sheet whose folder `grade` put it in.
+        arrival: When its `.about` was written, so that the last `--encoding` counts.
         old_grade: The marks that stand for a notebook which only version 2.0 has seen.
     """
 
@@ -106,8 +108,10 @@ class File:
     shared: PathParts = ()
     encoding: str | None = None
     uploaded: str = ""
+    packed: str = ""
     stored: str = ""
     filed_under: str | None = None
+    filed_for: str = ""
     arrival: str = ""
     old_grade: dict[str, Any] | None = None
 
@@ -322,6 +326,9 @@ class _Reader:
         try:
             with zipfile.ZipFile(path) as archive:
                 found = self._read_members(archive, parts, depth, own, None if is_download else own)
+                if is_download and found:
+                    last = max(each.date_time for each in archive.infolist())
+                    found = [replace(x, packed="-".join(f"{n:02}" for n in last)) for x in found]
         except _OverQuotaError as error:
             if budget is not None:
                 raise

@@ -22,17 +22,19 @@ from typing import Any
 
 from filelock import FileLock, Timeout
 
+from redislab.sheets.catalog import SHEETS
 from redislab.sheets.course import privacy
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.archives import File, Parsed, collect, read_file
 from redislab.sheets.submissions.file_names import UNASSIGNED, folder_name, safe_name
+from redislab.sheets.submissions.matching import with_known_sheet
 from redislab.sheets.submissions.submission import EXTENSIONS, Submission
 from redislab.sheets.submissions.uploaders import uploader_in
 
 FOLDER = "hand-ins"
 FORMAT_VERSION = 1
 """The format version of an `.about` file."""
-_ORIGIN = ("parts", "source", "shared", "encoding", "uploaded", "filed_under", "copy")
+_ORIGIN = ("parts", "source", "shared", "encoding", "uploaded", "packed", "filed_under", "copy")
 _UNREAD = ("digest", "reason", "lost", "old_grade")
 
 
@@ -69,6 +71,24 @@ class HandIns:
         """Return each sheet's folder."""
         return {x.name.removeprefix("sheet-"): x for x in sorted(self.root.glob("sheet-*/"))}
 
+    def origins(self, sheet: str) -> dict[Path, File]:
+        """Return what each `.about` file of a sheet says, even if its file is gone."""
+        paths = (self.root / f"sheet-{sheet}").rglob("[!.]*.about")
+        return {path: _read_about(path, sheet) for path in sorted(paths)}
+
+    def misplaced(self, ignore: Sequence[Path]) -> Iterator[tuple[Path, str]]:
+        """Yield each file that was put outside its sheet's folder, with that folder's name."""
+        sheets, filed = {*SHEETS}, []
+        for sheet, folder in self.folders().items():
+            for path, origin in ({} if folder in ignore else self.origins(sheet)).items():
+                if origin.filed_for == sheet:  # that sheet's report has it, so it isn't parsed
+                    sheets.add(sheet)
+                    filed.append(path.with_suffix("").with_suffix(""))
+        for file in collect(self.root, ignore=[*ignore, *filed], parsed=self.parsed):
+            work = with_known_sheet(file, None, None).work or file.work
+            if file.parts[0] not in [f"sheet-{x}" for x in ([work.sheet] if work else sheets)]:
+                yield self.root / file.path, f"sheet-{work.sheet}" if work else "its sheet's folder"
+
     def read(self, sheet: str) -> list[File]:
         """Return a sheet's files, each once for every way in which it came.
 
@@ -78,14 +98,11 @@ class HandIns:
         folder = self.root / f"sheet-{sheet}"
         if not folder.is_dir():
             return []
-        found = {}
-        for file in collect(folder, parsed=self.parsed):
-            found[folder.joinpath(*file.parts)] = file
+        found = {folder.joinpath(*each.parts): each for each in collect(folder, parsed=self.parsed)}
         files = []
         beside: dict[Path, list[File]] = defaultdict(list)
         left_behind: dict[str, list[File]] = defaultdict(list)
-        for path in sorted(folder.rglob("[!.]*.about")):
-            origin = _read_about(path, sheet)
+        for path, origin in self.origins(sheet).items():
             # macOS may store names in another form than the one that `collect` returns.
             name = unicodedata.normalize("NFC", str(path.relative_to(folder)))
             subject = (folder / name).with_suffix("").with_suffix("")
@@ -104,10 +121,9 @@ class HandIns:
         encodings = [(each.arrival, each.encoding) for each in origins if each.encoding]
         if encodings:
             file = read_file(path, file.parts, max(encodings)[1])
-        arrival = min(each.arrival for each in origins)
         for origin in origins:
             fields = {name: getattr(origin, name) for name in _ORIGIN}
-            yield replace(file, stored=self._name(path), arrival=arrival, **fields)
+            yield replace(file, stored=self._name(path), **fields)
 
     def _name(self, path: Path) -> str:
         return path.relative_to(self._home).as_posix()
@@ -134,7 +150,7 @@ class HandIns:
             if not file.stored.endswith(".about") and (path := self._home / file.stored).is_file():
                 by_content[path.parent, _content(file)] = path
         for file, student in new:
-            about = {name: getattr(file, name) for name in _ORIGIN}
+            about = {name: getattr(file, name) for name in _ORIGIN} | {"filed_for": sheet}
             path = self._home / file.stored
             if not file.stored:
                 place = folder / (folder_name(student) if student else UNASSIGNED)
@@ -160,13 +176,14 @@ def without_known(given: Sequence[File], stored: Sequence[File]) -> list[File]:
     new = []
     for file in given:
         known = twins[_identity(file)]
-        facts = [(each.uploaded, each.encoding) for each in known]
+        # A zip file that is given again says nothing new, whichever worksheet comes with it.
+        facts = [(each.packed or each.uploaded, each.encoding) for each in known]
+        fact = file.packed or file.uploaded, file.encoding
         if not known:
             new.append(file)
-        elif file.work and (file.uploaded, file.encoding) not in [*facts, ("", None)]:
-            new.append(
-                replace(known[0], uploaded=file.uploaded, encoding=file.encoding, arrival="")
-            )
+        elif file.work and any(fact) and fact not in facts:
+            news = {name: getattr(file, name) for name in ("uploaded", "packed", "encoding")}
+            new.append(replace(known[0], arrival="", **news))
     return new
 
 

@@ -22,6 +22,7 @@ from redislab.sheets.submissions.file_names import UNASSIGNED, folder_id, safe_f
 from redislab.sheets.submissions.overrides import NO_STUDENT, Overrides
 from redislab.sheets.submissions.records import Flag, Hold, SubmissionBatch, Task
 from redislab.sheets.submissions.submission import Submission
+from redislab.sheets.submissions.upload_times import corrected_times
 from redislab.sheets.submissions.uploaders import (
     Attempt,
     Directory,
@@ -98,9 +99,9 @@ def _named_in(files: Sequence[File]) -> list[Student]:
 def _with_upload_times(files: Sequence[File], senders: Sequence[Sender]) -> list[Sender]:
     """Order Moodle's uploads. A file that was there at an earlier time too wasn't uploaded anew."""
     times = defaultdict(set)
-    for file, sender in zip(files, senders, strict=True):
-        if file.uploaded:
-            times[sender.account, file.version].add(int(re.sub(r"\D", "", file.uploaded)))
+    for file, sender, uploaded in zip(files, senders, corrected_times(files), strict=True):
+        if uploaded:
+            times[sender.account, file.version].add(int(re.sub(r"\D", "", uploaded)))
     found = list(senders)
     for at, (file, sender) in enumerate(zip(files, senders, strict=True)):
         if seen := times[sender.account, file.version]:

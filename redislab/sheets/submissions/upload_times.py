@@ -1,9 +1,14 @@
 """Find out when a file was uploaded to Moodle, which only the grading worksheet says."""
 
 import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator
+from dataclasses import replace
 
-from redislab.sheets.roster.classlist import Roster
+from redislab.sheets.roster.classlist import Roster, Student
 from redislab.sheets.roster.platforms import Format, participant_number
+from redislab.sheets.submissions.archives import File
+from redislab.sheets.submissions.uploaders import uploader_in
 
 _MONTHS = (
     "january januar janvier enero gennaio janeiro januari января",
@@ -31,6 +36,39 @@ def upload_times(roster: Roster | None) -> dict[str, str]:
     if len(columns) < 2 and "Last modified (submission)" not in headings:
         return {}
     return {participant_number(x.cell(0)): _time(x.cell(columns[0])) for x in roster.layout.rows}
+
+
+def with_time(file: File, times: dict[str, str]) -> File:
+    """Return a file that was just given, with its uploader's time from `upload_times`."""
+    uploaded = times.get(_participant(file), "")
+    return replace(file, uploaded=uploaded, packed=file.packed if uploaded else "")
+
+
+def corrected_times(files: Collection[File]) -> Iterator[str]:
+    """Yield each file's time. It isn't later than one that came with a newer zip file."""
+    uploads = defaultdict(list)
+    for file in filter(lambda each: each.packed, files):
+        uploads[_participant(file)].append(file)
+    for file in files:
+        others = uploads[_participant(file)] if file.packed else []
+        yield min([file.uploaded, *(x.uploaded for x in others if x.packed > file.packed)])
+
+
+def not_downloaded(roster: Roster, files: Collection[File]) -> list[Student]:
+    """Return the students whose last upload, by the worksheet, is later than all these files."""
+    times, seen = upload_times(roster), dict[str, str]()
+    pairs = zip(corrected_times(files), map(_participant, files), strict=True)
+    for uploaded, number in sorted(pairs):
+        seen[number] = uploaded or times.get(number, "")  # a file without a time may be the last
+    if seen.keys().isdisjoint(times):  # the worksheet is another assignment's
+        return []
+    numbers = {row.line: participant_number(row.cell(0)) for row in roster.layout.rows}
+    return [x for x in roster.students if times[numbers[x.row]] > seen.get(numbers[x.row], "")]
+
+
+def _participant(file: File) -> str:
+    uploader = uploader_in((*file.parts, file.source))
+    return uploader.account if uploader and uploader.platform == "Moodle" else ""
 
 
 def _time(cell: str) -> str:

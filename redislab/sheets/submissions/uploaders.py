@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
-from itertools import pairwise, product, takewhile
+from itertools import pairwise, takewhile
 
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
@@ -137,12 +137,10 @@ def uploader_in(
             del matches["Canvas"]
         if matches:
             platform = min(matches, key=lambda each: matches[each].end())
-            name = matches[platform].groupdict().get("name") or ""
+            match = matches[platform]
+            name = match.groupdict().get("name") or ""
             name = "" if name.casefold() in _ANONYMOUS_NAMES else name
-            account, attempt = (
-                matches[platform]["account"],
-                _attempt_in(platform, matches[platform]),
-            )
+            account, attempt = match["account"], _attempt_in(platform, match)
             return Uploader(platform, name, account, tuple(parts[:at]), attempt)
     return None
 
@@ -203,19 +201,17 @@ class Directory:
         self._platform = platform.casefold()
         self._ids = {normalize_id(each.id): each for each in students}
         self._names: dict[str, list[Student]] = defaultdict(list)
+        self._by_letters: dict[tuple[object, str], list[Student]] = defaultdict(list)
+        self._partial_names: dict[str, list[Student]] = defaultdict(list)
+        self._aliases: dict[str, list[Student]] = defaultdict(list)
         for student in students:
             words = _words(_without_accents(student.name))
             for spelling in {"".join(words[at:] + words[:at]) for at in range(len(words))}:
                 self._names[spelling].append(student)
-        self._by_letters: dict[tuple[object, str], list[Student]] = defaultdict(list)
-        for student, fold in product(students, _FOLDS):
-            self._by_letters[fold, _letters(_words(fold(student.name)))].append(student)
-        self._partial_names: dict[str, list[Student]] = defaultdict(list)
-        for student in students:
+            for fold in _FOLDS:
+                self._by_letters[fold, _letters(_words(fold(student.name)))].append(student)
             for piece in _name_pieces(student.name):
                 self._partial_names[piece].append(student)
-        self._aliases: dict[str, list[Student]] = defaultdict(list)
-        for student in students:
             for alias in {normalize_id(each) for each in student.aliases if each}:
                 self._aliases[alias].append(student)
 

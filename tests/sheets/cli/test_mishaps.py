@@ -12,7 +12,13 @@ import openpyxl
 import pytest
 
 from redislab.sheets.cli.command import main
-from tests.sheets.sample_submissions import judge_all, notebook_json, write_files, zipped
+from tests.sheets.sample_submissions import (
+    judge_all,
+    moodle_path,
+    notebook_json,
+    write_files,
+    zipped,
+)
 from tests.sheets.students import COURSE_KEY, sheet_of
 
 OPTIONS = ["--sheet", "5", "--students", "class.csv", "--out", "g.csv", "--gradebook", "i.csv"]
@@ -179,3 +185,131 @@ def test_an_identical_copy_gives_the_same_result_in_one_run_or_two(grade, runs):
         Path("download.zip").write_bytes(zipped(files))
         grade("download.zip")
     assert cells() == ["4", "", ""]
+
+
+@pytest.mark.parametrize(
+    "place",
+    ["", "hand-ins/sheet-5/42", "sheet5/42", "sheet-05/42", "unassigned", "sheet-4", "sheet-4/42"],
+)
+def test_a_notebook_outside_its_sheets_folder_stops_the_run(grade, place):
+    grade(hand_in("41", 2))
+    path = Path(hand_in("42", 4, Path("hand-ins", place, "e.ipynb")))
+    output = grade("--missing-zero", code=2)
+    assert re.search(f"{path} .* in sheet-5,", output)
+    assert cells() == ["2", "", ""]
+    path.rename("hand-ins/sheet-5/e.ipynb")
+    grade("--missing-zero")
+    assert cells() == ["2", "4", "0"]
+
+
+@pytest.mark.parametrize("place", ["hand-ins/sheet-5", "sheet-4", "sheet-5 copy"])
+def test_an_assistants_folder_in_the_wrong_place_stops_the_run(grade, place):
+    grade(hand_in("42", 4))
+    Path("hand-ins/sheet-5").rename("theirs")
+    grade(hand_in("41", 2))
+    shutil.copytree("theirs", Path("hand-ins", place))
+    assert f"hand-ins/{place}/42 Ben Roy/" in grade("--missing-zero", code=2)
+
+
+@pytest.mark.parametrize("place", ["", "sheet-05/42"])
+def test_a_scan_outside_every_sheets_folder_stops_the_run(grade, place):
+    write_files(Path("hand-ins", place), {"scan.pdf": b"%PDF"})
+    assert "scan.pdf would count for nobody" in grade(hand_in("41", 2), code=2)
+
+
+def test_what_a_student_uploaded_for_another_sheet_stops_no_run(grade, capsys):
+    hand_in("42", 4, "in/42.ipynb")
+    write_files(Path("in"), {"41.ipynb": notebook_json("41", sheet="6")})
+    assert main(["grade", "in", "--sheet", "6", "--students", "class.csv"], judge_all) == 0
+    assert "it is sheet 5, not sheet 6" in capsys.readouterr().out
+    assert "Nothing needs your attention" in grade(hand_in("41", 2))
+
+
+def worksheet(ada, ben=None, first=7):
+    """Write Moodle's worksheet, with the days of the last uploads."""
+    headings = "Grade,Maximum Grade,Last modified (submission),Last modified (grade)"
+    rows = [f"Identifier,Full name,ID number,{headings}"]
+    for number, (who, day) in enumerate([("Ada Lund,41", ada), ("Ben Roy,42", ben)], first):
+        time = f'"{day} May 2026, 9:30 AM"' if day else "-"
+        rows.append(f"Participant {number},{who},,15,{time},-")
+    Path("class.csv").write_text("\n".join(rows), "utf-8")
+
+
+def moodle_zip(day, worth):
+    files = {moodle_path("Ada Lund", 7): notebook_json("41", f"# worth {worth}")}
+    Path("all.zip").write_bytes(zipped(files, day))
+    return "all.zip"
+
+
+def imported():
+    with Path("i.csv").open(encoding="utf-8-sig") as lines:
+        return [row["Grade"] for row in csv.DictReader(lines) if row["Grade"]]
+
+
+@pytest.mark.parametrize("worth", [2, 4], ids=["the same file", "a new file"])
+@pytest.mark.parametrize("old", [None, (2, 2), (1, 9)], ids=["no zip", "same zip", "older zip"])
+def test_a_later_upload_in_moodles_worksheet_holds_until_it_is_downloaded(grade, old, worth):
+    worksheet(2)
+    grade(moodle_zip(2, 2))
+    worksheet(3)
+    output = grade(moodle_zip(*old)) if old else grade()
+    assert ("later upload of 41 Ada Lund: download" in output, imported()) == (True, [])
+    assert "Nothing needs your attention" in grade(moodle_zip(3, worth))
+    assert imported() == [str(worth)]
+
+
+def test_no_zero_and_no_override_hides_an_upload_that_only_moodle_has(grade):
+    worksheet(1)
+    grade(moodle_zip(1, 2))
+    override("41,5,,9,,Oral exam")
+    worksheet(2, ben=2)
+    assert re.findall(r"later upload of (4\d)", grade("--missing-zero")) == ["41", "42"]
+    assert imported() == ["9"]
+
+
+def test_a_deleted_upload_and_another_assignments_worksheet_hold_nobody(grade):
+    for day, worth in ((1, 2), (2, 4)):
+        worksheet(day)
+        grade(moodle_zip(day, worth))
+    Path(rows_of("g.csv")[0][-2]).unlink()
+    assert ("Nothing needs your attention" in grade(), imported()) == (True, ["2"])
+    worksheet(9, ben=9, first=70)
+    assert "later upload" not in grade()
+
+
+@pytest.mark.parametrize("runs", [["in"], ["in/a", "in/b"], ["in/b", "in/a"]])
+def test_canvas_files_of_two_names_may_be_one_attempt_so_no_row_guesses(grade, runs):
+    hand_in("41", 9, "in/a/lundada_41_5001_sheet-5-41.ipynb")
+    hand_in("41", 2, "in/b/lundada_41_5002_draft.ipynb")
+    *_, output = map(grade, runs)
+    assert "Delete those that don't count" in output
+    assert ("nobody," in output, cells()) == (False, ["", "", ""])
+
+
+@pytest.mark.end_to_end
+def test_ctrl_c_while_the_workers_start_prints_no_traceback():
+    for student in ("41", "42"):
+        hand_in(student, 2, f"in/{student}.ipynb")
+    Path("run.py").write_text(
+        "import os, signal, sys\n"
+        "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
+        "if __name__ == '__main__':\n"
+        "    from redislab.sheets.cli.command import main\n"
+        "    sys.exit(main(sys.argv[1:]))\n"
+        "if not os.path.exists('pressed'):  # a worker imports this file as it starts\n"
+        "    os.makedirs('pressed', exist_ok=True)\n"
+        "    os.killpg(0, signal.SIGINT)\n",
+        "utf-8",
+    )
+    command = [sys.executable, "run.py", "grade", "in", "--jobs", "2", *OPTIONS]
+    done = subprocess.run(command, capture_output=True, start_new_session=True, check=False)
+    assert (done.returncode, done.stderr) == (130, b"")
+
+
+@pytest.mark.parametrize(("ada", "more"), [("7", []), ("7", ["--replace-grades"]), ("EX", [])])
+def test_a_cell_that_stays_is_listed_with_advice_only_if_that_helps(grade, ada, more):
+    rows = ["ID,Name,Sheet 5", f"41,Ada Lund,{ada}", "42,Ben Roy,6"]
+    Path("class.csv").write_text("\n".join(rows), "utf-8")
+    attention = grade(hand_in("41", 4), "--missing-zero", *more).partition("your attention")[2]
+    assert "42 Ben Roy has 6, but no hand-in" in attention
+    assert ("--replace-grades" in attention) == ((ada, more) == ("7", []))

@@ -16,7 +16,13 @@ from redislab.sheets.cli.command import main
 from redislab.sheets.seeds import seed_of
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.submissions.hand_ins import HandIns
-from tests.sheets.sample_submissions import judge_all, moodle_path, notebook_json, write_files
+from tests.sheets.sample_submissions import (
+    judge_all,
+    moodle_path,
+    notebook_json,
+    write_files,
+    zipped,
+)
 from tests.sheets.students import COURSE_KEY
 
 NAMES = {"41": "Ada Lund", "42": "Ben Roy", "43": "Cy Kay"}
@@ -459,12 +465,13 @@ class TestVersions:
             hand_in("in", "41", code)
             output = grade("in")
         assert ("unknown which is the last" in output, points()[0]) == (True, "")
-        assert sorted(output.count(file.name) for file in stored()) == [1, 2]
+        assert [output.count(file.name) for file in stored()] == [1, 1]
         override("nobody,5,,,sheet-5-41.ipynb,Which one?")
         assert "2 files are called sheet-5-41.ipynb" in grade("in", code=2)
         override("41,5,,2,,Whichever")
         assert "sets the points in place of" in attention(grade("in"))
-        override(*offered(output))
+        (first,) = (file for file in stored() if b"worth 2" in file.read_bytes())
+        override(f"nobody,5,,,{first},An earlier version")
         assert "Nothing needs your attention" in grade("in")
         assert points()[0] == "1"
 
@@ -498,7 +505,7 @@ class TestVersions:
                 "utf-8",
             )
             notebook = notebook_json("41", f"# worth {1 if version == 'b' else 2}")
-            write_files(Path(), {"all.zip": {moodle_path("Ada Lund", 7): notebook}})
+            Path("all.zip").write_bytes(zipped({moodle_path("Ada Lund", 7): notebook}, int(day)))
             grade("all.zip")
         export()  # the times don't depend on today's class list
         grade("hand-ins")
