@@ -6,10 +6,10 @@ top-level `conftest.py`. There is no entry point, so installing redislab changes
 Begin with `fixtures.py`, whose faults are those of `redislab.deployment`. `session.py` gives each
 test its lab, and keeps the URL for the whole run. `options.py` adds the command-line options and
 reports the seed of a failure, with the command from `reproduce.py`. `report.py` fails a test that
-proves nothing, through `verdict.py`. `early_start.py`, `variables.py` and `own_url.py` keep tests
-from a real server, with `kept_addresses.py`. `environment.py` stops a run where no lab can start.
-`notebook.py` runs pytest on functions that were defined in cells, and `mistakes.py` helps exercises
-name a wrong line.
+proves nothing, through `verdict.py`. `guard.py` keeps tests from a real server, with
+`early_start.py`, `variables.py`, `addresses.py` and `own_url.py`. `environment.py` stops a run
+where no lab can start. `notebook.py` runs pytest on functions that were defined in cells, and
+`mistakes.py` helps exercises name a wrong line.
 
 PYTEST_DONT_REWRITE keeps pytest from warning if the package was imported before it started.
 """
@@ -30,8 +30,8 @@ pytest_plugins = [
     "redislab.testing.environment",
     "redislab.testing.verdict",
     "redislab.testing.report",
-    "redislab.testing.variables",
     "redislab.testing.session",
+    "redislab.testing.wider_fixtures",
     "redislab.testing.own_url",
     "redislab.testing.early_start",
     "redislab.testing.fixtures",

@@ -10,9 +10,12 @@ import shlex
 
 import pytest
 
-from redislab.testing import session, variables
+from redislab.testing import session
+from redislab.testing.guard import Guard
+from redislab.testing.variables import Variables
 
 _PLUGIN = "redislab.testing"
+_VARIABLES = "redislab-env"
 _TOO_LATE = (
     "--redislab-env needs `-p redislab.testing`, on the command line or in addopts. Otherwise"
     " pytest loads the plugin too late: your application may already have read its usual address."
@@ -21,7 +24,6 @@ _NOT_FIRST = (
     "--redislab-env needs `-p redislab.testing` before `-p {plugin}`, which may import your"
     " application while it still has its usual address. Put it first in addopts."
 )
-_HAS_STARTED = pytest.StashKey[bool]()
 
 
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
@@ -46,11 +48,11 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     except (WorldError, ValueError, OSError, ConfigError) as failure:
         lines = [str(failure), *getattr(failure, "__notes__", ())]
         raise pytest.UsageError("\n".join(lines)) from None
-    variables.export(config, settings.redislab_env, deployment)
-    config.stash[_HAS_STARTED] = True
+    guard = Guard(dict(settings.redislab_env), deployment)
+    pluginmanager.register(Variables(config, guard), _VARIABLES)
 
 
 def pytest_configure(config: pytest.Config) -> None:
     """Refuse `--redislab-env` if it came too late, or the tests might write to a real server."""
-    if config.getoption("redislab_env") and _HAS_STARTED not in config.stash:
+    if config.getoption("redislab_env") and not config.pluginmanager.has_plugin(_VARIABLES):
         raise pytest.UsageError(_TOO_LATE)

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from redislab.testing import options, session
-from redislab.testing.variables import ports_of
+from redislab.testing.addresses import ports_of
 
 _SHADOWED = (
     "Your own fixture redis_url hides redislab's, and leads to another server. Use redislab_url"
