@@ -13,6 +13,7 @@ from typing import Any
 import redis
 from redis.exceptions import NoPermissionError
 
+from redislab import unmocked
 from redislab.attached.addresses import AddressError
 from redislab.attached.directory import Endpoint, Node
 from redislab.attached.discovery import (
@@ -166,7 +167,7 @@ class Watcher:
     async def _poll_forever(self) -> None:
         is_silent = False
         while True:
-            await asyncio.sleep(POLL_SECONDS)
+            await unmocked.asyncio_sleep(POLL_SECONDS)
             try:
                 now = await self.finder.discover()
             except (redis.RedisError, OSError, LookupError, ValueError) as failure:
@@ -194,7 +195,7 @@ class Watcher:
                         detail = tr_record("its events need the rights +psubscribe &*")
                         self.world.journal.event(node.name, "forbidden", detail)
                     is_reported = True
-            await asyncio.sleep(POLL_SECONDS)
+            await unmocked.asyncio_sleep(POLL_SECONDS)
 
     async def _listen(self, node: Node) -> None:
         """Subscribe to a Sentinel's events, and record those about the lab's master."""

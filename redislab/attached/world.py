@@ -13,7 +13,7 @@ import redis.asyncio
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab import redis_adapter
+from redislab import redis_adapter, unmocked
 from redislab.attached.addresses import Access
 from redislab.attached.connections import CONNECT_SECONDS, Connector
 from redislab.attached.directory import UNKNOWN_SERVER, Directory, Node
@@ -175,7 +175,7 @@ class ExternalWorld(RealWorld):
                 for connection in redis_adapter.connections_of(client):
                     if transport := redis_adapter.transport_of(connection):
                         transport.abort()
-        await asyncio.sleep(0.01)
+        await unmocked.asyncio_sleep(0.01)
 
     # -- clients ---------------------------------------------------------------------------------
 

@@ -24,6 +24,7 @@ from types import TracebackType
 from typing import Any, Self
 
 import redislab
+from redislab import unmocked
 from redislab.benchmark.pipes import SelectablePipe
 from redislab.benchmark.results import Result, Window, merge_results, merge_windows
 from redislab.benchmark.settings import (
@@ -194,7 +195,7 @@ class Benchmark:
         try:
             while listening:
                 if not has_reader:
-                    await asyncio.sleep(POLL_SECONDS)
+                    await unmocked.asyncio_sleep(POLL_SECONDS)
                     for descriptor in select.select(list(listening), (), (), 0)[0]:
                         on_readable(descriptor)
                     if not has_data.is_set():
@@ -294,7 +295,7 @@ class _Worker:
     def wait(self) -> None:
         _close(self._process)
         try:
-            self._process.wait(STOP_TIMEOUT_S)
+            unmocked.wait(self._process, STOP_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             _kill(self._process)
 

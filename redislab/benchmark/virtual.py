@@ -10,6 +10,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from redislab import unmocked
 from redislab.benchmark.arrivals import arrivals
 from redislab.benchmark.histogram import Histogram
 from redislab.benchmark.results import Result, Window
@@ -152,7 +153,7 @@ class _Load:
         end = NEVER if deadline is None else self._begin + deadline
         for offset in arrivals(self._settings):
             at = self._begin + offset / 1e9
-            await asyncio.sleep(min(at, end) - self._loop.time())
+            await unmocked.asyncio_sleep(min(at, end) - self._loop.time())
             if at >= end or self._left <= 0:
                 break
             self._left -= 1
@@ -199,7 +200,7 @@ class _Load:
 
     async def _reconnect(self, connection: _Connection) -> None:
         while True:
-            await asyncio.sleep(RECONNECT_DELAY_S)
+            await unmocked.asyncio_sleep(RECONNECT_DELAY_S)
             try:
                 await connection.open(self._node)
                 hello = build_handshake(self._settings)
@@ -228,7 +229,7 @@ class _Load:
         width, index = self._settings.window_s, 0
         while True:
             index += 1
-            await asyncio.sleep(self._begin + index * width - self._loop.time())
+            await unmocked.asyncio_sleep(self._begin + index * width - self._loop.time())
             self._end_window(self._loop.time())
 
     def _end_window(self, now: float) -> None:

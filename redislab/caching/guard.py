@@ -20,6 +20,7 @@ from functools import partial
 from types import CodeType, FrameType
 from typing import TYPE_CHECKING, Any, cast
 
+from redislab import unmocked
 from redislab.caching import watchdog
 from redislab.caching.references import ReaderCode
 from redislab.caching.seeded_random import SeededRandom
@@ -227,7 +228,7 @@ class Guard:
                 daemon=True,
             ).start()
             while True:
-                await asyncio.sleep(_HEARTBEAT_SECONDS)
+                await unmocked.asyncio_sleep(_HEARTBEAT_SECONDS)
                 self.note_progress()
 
     def note_progress(self) -> None:

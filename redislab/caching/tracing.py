@@ -11,6 +11,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 
+from redislab import unmocked
 from redislab.caching.interception import Call, intercept_calls
 from redislab.caching.requests import Request, Step
 from redislab.caching.written_keys import WrittenKeys
@@ -68,7 +69,7 @@ async def take_step[T](
     request.steps.append(step)
     trace.on_step(request)
     if index < len(trace.pauses) and trace.pauses[index]:
-        await asyncio.sleep(trace.pauses[index])
+        await unmocked.asyncio_sleep(trace.pauses[index])
     if trace.before_step is not None:
         await trace.before_step(request, step)
     step.started = trace.now()

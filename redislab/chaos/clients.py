@@ -12,6 +12,7 @@ from typing import Any
 
 import redis
 
+from redislab import unmocked
 from redislab.labs.core.writer import NumberedWriter
 from redislab.labs.lab import Lab
 from redislab.worlds.tasks import cancel_task
@@ -72,7 +73,7 @@ class Reader:
     async def _run(self) -> None:
         """Read random acknowledged keys forever, and record missing and wrong values."""
         while True:
-            await asyncio.sleep(self._random.expovariate(self._rate))
+            await unmocked.asyncio_sleep(self._random.expovariate(self._rate))
             writes = self._writer.writes
             if not writes:
                 continue

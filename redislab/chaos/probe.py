@@ -14,6 +14,7 @@ import redis
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
+from redislab import unmocked
 from redislab.chaos.monitor import Monitor
 from redislab.cluster.node import ClusterNode
 from redislab.cluster.slots import key_slot
@@ -62,7 +63,7 @@ class Probe:
     async def _run(self) -> None:
         """Write to each master in turn forever, varying the replica count for WAIT."""
         for probe_number in count():
-            await asyncio.sleep(1 / self._rate)
+            await unmocked.asyncio_sleep(1 / self._rate)
             servers = self._monitor.servers()
             masters = [name for name, node in servers.items() if not node.replication.is_replica]
             if masters:

@@ -14,6 +14,7 @@ from itertools import takewhile
 from time import monotonic
 from typing import Literal
 
+from redislab import unmocked
 from redislab.races import commands as kinds
 from redislab.races.actors import Actor
 from redislab.worlds.real.endpoint import Command, Connection, Interceptor
@@ -366,7 +367,7 @@ class Scheduler(Interceptor):
         while size < len(trip.commands) and monotonic() < self._deadline:
             size = len(trip.commands)
             least = _WAKE_SECONDS if kinds.may_continue(trip.commands) else 0.0
-            await asyncio.sleep(max(self._limits.settle_seconds, least))
+            await unmocked.asyncio_sleep(max(self._limits.settle_seconds, least))
 
     async def _finish(self) -> None:
         """Let the actors run freely until the timeout, and disconnect those that are stuck."""

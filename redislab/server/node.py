@@ -13,6 +13,7 @@ import traceback
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, ClassVar
 
+from redislab import unmocked
 from redislab.engine.errors import CommandError
 from redislab.engine.keyspace import Engine
 from redislab.engine.table import Block, Handler, Reply
@@ -230,7 +231,7 @@ class Node:
         for client in list(self.clients.values()):
             if client.session is not None:
                 client.session.transport.close()
-        await asyncio.sleep(0)
+        await unmocked.asyncio_sleep(0)
         self.stopped.set()
 
     def abort(self) -> None:

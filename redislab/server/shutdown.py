@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING
 
+from redislab import unmocked
 from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.table import Block, Reply, command
 from redislab.server.persistence.appendfile import State
@@ -170,8 +171,8 @@ class Shutdown:
         node.pause(_FOREVER_S, "write", _PAUSE_REASON)
         node.log.notice("Waiting for replicas before shutting down.")
         self._deadline = node.loop_time() + node.config.shutdown_timeout
-        while self._lagging() and node.loop_time() < self._deadline:  # noqa: ASYNC110
-            await asyncio.sleep(_POLL_INTERVAL_S)
+        while self._lagging() and node.loop_time() < self._deadline:
+            await unmocked.asyncio_sleep(_POLL_INTERVAL_S)
 
     def _log_replica_status(self) -> None:
         node, lagging = self.node, self._lagging()

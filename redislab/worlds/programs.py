@@ -24,7 +24,7 @@ from ipaddress import ip_address
 from pathlib import Path
 from stat import S_ISDIR
 
-from redislab import paths
+from redislab import paths, unmocked
 from redislab.paths import SERVER_ENV_VAR as SERVER_ENV_VAR  # noqa: PLC0414
 from redislab.worlds.base import ProgramMissingError
 
@@ -245,18 +245,9 @@ def _has_bus_protection(path: str, mtime: int) -> bool:
 def _output_of(*command: str) -> str:
     """Return what a short command prints, or why it could not run."""
     try:
-        result = subprocess.run(
-            command,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            check=False,
-            timeout=_PROBE_TIMEOUT_SECONDS,
-        )
+        return unmocked.run(command, _PROBE_TIMEOUT_SECONDS)[1]
     except (OSError, subprocess.TimeoutExpired) as failure:
         return str(failure)
-    return (result.stdout + result.stderr).strip()
 
 
 def _is_loopback(address: str) -> bool:

@@ -8,6 +8,8 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
+from redislab import unmocked
+
 # The interval between repeated cancellations.
 CANCEL_INTERVAL_SECONDS = 0.05
 
@@ -19,7 +21,7 @@ async def repeat(action: Callable[[], Awaitable[None]], interval: float) -> None
     while True:
         await action()
         due = max(due + interval, loop.time())
-        await asyncio.sleep(due - loop.time())
+        await unmocked.asyncio_sleep(due - loop.time())
 
 
 async def cancel_task(task: asyncio.Task[Any]) -> None:

@@ -1,8 +1,9 @@
 """The resource that the lock protects: one row of a database, which never fails."""
 
-import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+
+from redislab import unmocked
 
 LATENCY_SECONDS = 0.005
 
@@ -37,5 +38,5 @@ class Resource:
     async def next_token(self) -> int:
         """Return a number that is higher than all earlier ones, like `nextval` in PostgreSQL."""
         await self._before_request()
-        await asyncio.sleep(LATENCY_SECONDS)
+        await unmocked.asyncio_sleep(LATENCY_SECONDS)
         return self._sequence()

@@ -11,6 +11,7 @@ from typing import Any, Literal
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
+from redislab import unmocked
 from redislab.caching.interception import Command, Exchange, intercept_writes
 from redislab.caching.locks.calls import LockCalls
 from redislab.caching.locks.report import Hold, Outcome
@@ -214,13 +215,13 @@ class Worker:
     async def _run(self, *, is_eager: bool = False) -> None:
         try:
             if not is_eager:
-                await asyncio.sleep(self._random.uniform(0, RETRY_SECONDS[0]))
+                await unmocked.asyncio_sleep(self._random.uniform(0, RETRY_SECONDS[0]))
             while True:
                 await self._wait_while_paused()
                 had_lock = (is_eager or self._group.may_start) and await self._attempt()
                 is_eager = False
                 delay = REST_SECONDS if had_lock else RETRY_SECONDS
-                await asyncio.sleep(self._random.uniform(*delay))
+                await unmocked.asyncio_sleep(self._random.uniform(*delay))
         except Exception as error:
             self._group.error = self._group.error or error
 
@@ -256,7 +257,7 @@ class Worker:
 
     async def _increment(self, token: int | None) -> Outcome:
         group, row = self._group, self._group.row
-        await asyncio.sleep(LATENCY_SECONDS)
+        await unmocked.asyncio_sleep(LATENCY_SECONDS)
         await self._reach("read")
         if not self._passes_fence("read", token):
             return "refused"
@@ -266,7 +267,7 @@ class Worker:
         self.job_seconds = self._random.uniform(*JOB_SECONDS)
         began = group.lab.now
         await self._reach("work")
-        await asyncio.sleep(max(began + self.job_seconds - group.lab.now, 0))
+        await unmocked.asyncio_sleep(max(began + self.job_seconds - group.lab.now, 0))
         await self._wait_while_paused()
         if not self._passes_fence("write", token):
             return "refused"
@@ -297,7 +298,7 @@ class Worker:
 
     async def _keep_renewing(self, owner: str) -> None:
         while True:
-            await asyncio.sleep(RENEW_SECONDS)
+            await unmocked.asyncio_sleep(RENEW_SECONDS)
             await self._wait_while_paused()
             await self._call("renew", owner)
 
@@ -324,8 +325,8 @@ class Worker:
 
     async def _wait_while_paused(self) -> None:
         # Polling lets another thread pause and resume the worker by assigning to `state`.
-        while self.state == "paused":  # noqa: ASYNC110
-            await asyncio.sleep(_PAUSE_POLL_SECONDS)
+        while self.state == "paused":
+            await unmocked.asyncio_sleep(_PAUSE_POLL_SECONDS)
         if self.state == "killed":  # not even a `finally` block may send anything
             raise asyncio.CancelledError
 

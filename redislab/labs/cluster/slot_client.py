@@ -5,7 +5,6 @@ This client follows `MOVED` and `ASK` as the specification requires, using one s
 per node. It makes no random choices, so runs in "sim" are deterministic.
 """
 
-import asyncio
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable
@@ -16,6 +15,7 @@ import redis
 import redis.asyncio
 from redis.exceptions import AskError, ClusterDownError, MovedError, TryAgainError
 
+from redislab import unmocked
 from redislab.cluster.slots import key_slot
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import refusal, translated_refusal
@@ -122,7 +122,7 @@ class SlotClient:
             except TryAgainError:
                 self.redirects.refused += 1
                 retries += 1
-                await asyncio.sleep(_TRYAGAIN_DELAY_SECONDS)
+                await unmocked.asyncio_sleep(_TRYAGAIN_DELAY_SECONDS)
             except redis.ConnectionError, redis.TimeoutError:
                 await self._forget(address)
                 raise

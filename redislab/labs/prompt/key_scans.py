@@ -4,13 +4,13 @@ They send the same commands as redis-cli 7.0, and print the same text. redis-cli
 its summary in a random order; here the order is fixed.
 """
 
-import asyncio
 import math
 from bisect import bisect_left
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 
+from redislab import unmocked
 from redislab.i18n import join_list, tr
 from redislab.labs.prompt.line import CliError, error_line
 from redislab.wire.clitext import quote
@@ -196,7 +196,7 @@ async def _batches(pipeline: Pipeline, options: ScanOptions) -> AsyncIterator[li
         cursor, scans = reply.items[0].text or b"0", scans + 1
         yield [each.text or b"" for each in reply.items[1].items or ()]
         if options.pause_s and (options.mode == "--scan" or scans % _SCANS_PER_PAUSE == 0):
-            await asyncio.sleep(options.pause_s)
+            await unmocked.asyncio_sleep(options.pause_s)
 
 
 async def _count_keys(pipeline: Pipeline) -> int:

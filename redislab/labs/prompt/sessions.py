@@ -18,6 +18,7 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from redislab import unmocked
 from redislab.i18n import tr
 from redislab.labs.prompt.line import CliError, error_line, parse_line
 from redislab.labs.prompt.resp_client import CliConnection, cli_connection
@@ -173,7 +174,7 @@ class CliSessions:
     async def _wait(self, job: _Job, seconds: float) -> None:
         await _wait_for_reply(job, seconds)
         if self._streams:
-            await asyncio.sleep(_DELIVERY_SECONDS)
+            await unmocked.asyncio_sleep(_DELIVERY_SECONDS)
 
     async def _interrupt(self, entry: CliEntry) -> None:
         """Stop the node's newest unfinished command, or the one that the entry names."""
@@ -273,7 +274,7 @@ def _latest_lines(text: str, characters_max: int = STREAM_CHARACTERS_MAX) -> str
 async def _close_when_canceled(connections: dict[str, CliConnection]) -> None:
     """Close connections together with their lab, which cancels its tasks when it closes."""
     try:
-        await asyncio.sleep(math.inf)
+        await unmocked.asyncio_sleep(math.inf)
     finally:
         for connection in connections.values():
             await connection.close()

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import redis
 
+from redislab import unmocked
 from redislab.labs.core.limits import MAX_KEYS
 from redislab.labs.core.writer import mget_in_batches
 from redislab.worlds.base import CLIENT
@@ -219,7 +220,7 @@ class Load:
 
     async def _run(self, client: Any, interval: float, start_delay: float) -> None:
         """Send a request on one client every `interval` seconds until canceled."""
-        await asyncio.sleep(start_delay)
+        await unmocked.asyncio_sleep(start_delay)
         await repeat(lambda: self._send_request(client), interval)
 
     async def _send_request(self, client: Any) -> None:

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any
 
+from redislab import unmocked
 from redislab.ring.vrrp import Event as Happening
 from redislab.ring.vrrp import Router, Settings, State
 from redislab.worlds.address_plans import current_plan
@@ -175,7 +176,7 @@ class VirtualIp:
                 if name not in self._crashed:
                     router.handle_event(Happening.RECOVERED if healthy else Happening.FAILED)
             due = max(due + HEALTH_CHECK_SECONDS, loop.time())
-            await asyncio.sleep(due - loop.time())
+            await unmocked.asyncio_sleep(due - loop.time())
 
     async def _ping(self, client: Any) -> bool:
         try:

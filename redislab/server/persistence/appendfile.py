@@ -21,6 +21,7 @@ from collections.abc import Sequence
 from enum import Enum
 from typing import TYPE_CHECKING
 
+from redislab import unmocked
 from redislab.server.persistence.disk import error_text, in_background
 from redislab.server.persistence.records import timestamp
 from redislab.server.propagation import TARGET_AOF
@@ -205,7 +206,7 @@ class AppendOnlyFile:
 
     async def _flush_late(self) -> None:
         """Flush after the delay set by DEBUG AOF-FLUSH-SLEEP."""
-        await asyncio.sleep(self.flush_sleep_s)
+        await unmocked.asyncio_sleep(self.flush_sleep_s)
         barrier = self.flush()
         if barrier is not None:
             await barrier

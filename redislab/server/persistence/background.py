@@ -12,10 +12,10 @@ A foreground save such as SAVE runs at full speed. The node serves no clients in
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Protocol
 
+from redislab import unmocked
 from redislab.server.persistence.disk import write_all
 
 if TYPE_CHECKING:
@@ -111,7 +111,7 @@ class ImageWriter:
 
     async def _pause(self, spent: float) -> None:
         """Yield to clients between slices; if throttled, for at least `spent` seconds."""
-        await asyncio.sleep(max(spent, _MIN_PAUSE_S) if self.throttled else 0)
+        await unmocked.asyncio_sleep(max(spent, _MIN_PAUSE_S) if self.throttled else 0)
 
 
 async def delay_keys(node: Node, keys: int, is_needed: Callable[[], bool] = lambda: True) -> None:
@@ -125,5 +125,5 @@ async def delay_keys(node: Node, keys: int, is_needed: Callable[[], bool] = lamb
     left = keys * each_us / 1e6
     while left > 0 and node.config.rdb_key_save_delay and is_needed():
         step = min(left, _DELAY_STEP_S)
-        await asyncio.sleep(step)
+        await unmocked.asyncio_sleep(step)
         left -= step

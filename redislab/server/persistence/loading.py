@@ -8,13 +8,13 @@ exit, and the files stay unchanged. Follows `loadDataFromDisk` in `src/server.c`
 
 from __future__ import annotations
 
-import asyncio
 import errno
 import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
+from redislab import unmocked
 from redislab.server.exits import ExitError
 from redislab.server.persistence.background import SLICE_S, ImageWriter
 from redislab.server.persistence.disk import error_text, read_file, remove
@@ -408,9 +408,9 @@ class Loading:
         """
         clock = self.node.clock
         if delay_us > 0:
-            await asyncio.sleep(delay_us / 1e6)
+            await unmocked.asyncio_sleep(delay_us / 1e6)
         elif clock() - self._slice_began >= SLICE_S:
-            await asyncio.sleep(0)
+            await unmocked.asyncio_sleep(0)
         else:
             return
         self._slice_began = clock()

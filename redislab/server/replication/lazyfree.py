@@ -7,9 +7,10 @@ thread instead (`emptyDbAsync` in `src/lazyfree.c` of Redis 7.0).
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
+
+from redislab import unmocked
 
 if TYPE_CHECKING:
     from redislab.engine.keyspace import Keyspace
@@ -33,6 +34,6 @@ async def free_databases(node: Node, databases: Sequence[Keyspace]) -> None:
                 values.popitem()
                 if freed % _KEYS_PER_CLOCK_CHECK == 0 and node.clock() >= deadline:
                     break
-            await asyncio.sleep(0)
+            await unmocked.asyncio_sleep(0)
         stats.lazyfree_pending_objects -= keys
         stats.lazyfreed_objects += keys

@@ -13,6 +13,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Literal
 
+from redislab import unmocked
 from redislab.server.clients.commands import describe
 from redislab.server.persistence.appendfile import State
 from redislab.server.persistence.background import RDB
@@ -287,12 +288,12 @@ class ReplicaSide:
             bytes_since_yield += size
             new_keys, keys = payload.loader.loaded - keys, payload.loader.loaded
             if config.key_load_delay > 0:
-                await asyncio.sleep(new_keys * config.key_load_delay / 1e6)
+                await unmocked.asyncio_sleep(new_keys * config.key_load_delay / 1e6)
             elif bytes_since_yield >= min(
                 config.loading_process_events_interval_bytes, _MAX_BYTES_PER_YIELD
             ):
                 bytes_since_yield = 0
-                await asyncio.sleep(0)
+                await unmocked.asyncio_sleep(0)
 
     def _stop_saving(self, *, log_kill: bool) -> None:
         """Cancel background saves, whose stale data must not overwrite the received file."""

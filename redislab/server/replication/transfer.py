@@ -20,6 +20,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from redislab import unmocked
 from redislab.server.persistence.background import delay_keys
 from redislab.server.persistence.saving import KILL_SIGNAL
 from redislab.server.replication.image import take_image
@@ -343,7 +344,7 @@ class Transfers:
 
     async def _wait_for_drain(self, replicas: list[Replica]) -> None:
         """Yield to the event loop, then wait until no replica has too many unread bytes."""
-        await asyncio.sleep(0)
+        await unmocked.asyncio_sleep(0)
         before: dict[Replica, int] = {}
         while True:
             full = {
@@ -359,7 +360,7 @@ class Transfers:
                 return
             before = full
             # Poll, because there is no event for several write buffers falling below a limit.
-            await asyncio.sleep(_POLL_SECONDS)
+            await unmocked.asyncio_sleep(_POLL_SECONDS)
 
     def _send(self, data: bytes) -> None:
         """Send bytes to every replica of the current full sync."""

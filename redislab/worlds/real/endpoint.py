@@ -20,6 +20,7 @@ from itertools import count
 from threading import Lock
 from typing import TYPE_CHECKING
 
+from redislab import unmocked
 from redislab.wire import resp
 from redislab.wire.replies import ATTRIBUTE, PUSH, Reply, ReplyParser
 from redislab.wire.requests import ProtocolError, RequestParser
@@ -185,7 +186,7 @@ class Endpoint:
                 async with asyncio.timeout(_SETTLE_SECONDS):
                     await drain_sockets(lambda: self.traffic)
                     while any(each.is_forwarding for each in self._connections):
-                        await asyncio.sleep(TICK_SECONDS)
+                        await unmocked.asyncio_sleep(TICK_SECONDS)
                         await drain_sockets(lambda: self.traffic)
 
         if not self.thread.loop.is_closed():

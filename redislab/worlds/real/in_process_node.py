@@ -15,6 +15,7 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, cast
 
+from redislab import unmocked
 from redislab.wire.rdb import lzf
 from redislab.worlds.base import LogLine, NodeHandle, NodeSpec
 from redislab.worlds.nodes import (
@@ -141,7 +142,7 @@ class InProcessNode(RealNode):
             self.owner.context().run(running.abort)
         self.owner.kill()
         # Closing sockets takes one loop iteration, and a restart needs the port to be free.
-        await asyncio.sleep(0)
+        await unmocked.asyncio_sleep(0)
 
     def _environment(self, owner: Owner) -> Environment:
         """Build the node's `Environment`: its access to files, the log and child processes."""

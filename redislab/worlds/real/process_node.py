@@ -24,7 +24,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab import redis_adapter
+from redislab import redis_adapter, unmocked
 from redislab.worlds import proxies
 from redislab.worlds.base import (
     LogLine,
@@ -126,7 +126,7 @@ class ProcessNode(RealNode):
         process, self._process = self._process, None
         if process is not None:
             process.kill()
-            process.wait(END_SECONDS_MAX)
+            unmocked.wait(process, END_SECONDS_MAX)
             self.world.workspace.unregister_process(process.pid)
 
     def pause(self) -> None:
@@ -150,19 +150,12 @@ class ProcessNode(RealNode):
         path = self.home / f"new-{proxies.CONFIG_NAME}"
         path.write_bytes(proxies.pool_file(spec, self.site.private_address))
         try:
-            result = subprocess.run(
-                [self._command[0], "-t", "-c", str(path)],
-                cwd=self.home,
-                capture_output=True,
-                text=True,
-                check=False,
-                timeout=READY_SECONDS_MAX,
-            )
+            command = [self._command[0], "-t", "-c", str(path)]
+            code, output = unmocked.run(command, READY_SECONDS_MAX, self.home)
         finally:
             path.unlink()
-        if result.returncode:
+        if code:
             super().check_reload(spec)
-            output = (result.stderr + result.stdout).strip()
             raise WorldError(f"{self.handle.name} rejected the new configuration: {output}")
 
     def reload(self) -> bool:
@@ -253,7 +246,7 @@ class ProcessNode(RealNode):
         while text not in self.log()[since:]:
             if time.monotonic() > deadline or self.poll() != "running":
                 raise WorldError(f"{self.handle.name} has not logged {text!r}:\n{self.log()}")
-            time.sleep(READY_STEP_SECONDS)
+            unmocked.time_sleep(READY_STEP_SECONDS)
 
     def _wait_for_address(self) -> None:
         """Wait until the node's address can be bound.
@@ -273,7 +266,7 @@ class ProcessNode(RealNode):
                         return
                 else:
                     return
-            time.sleep(READY_STEP_SECONDS)
+            unmocked.time_sleep(READY_STEP_SECONDS)
 
     def _wait_until_ready(self, process: subprocess.Popen[bytes], until_loaded: bool) -> None:
         """Wait for a reply to PING; raise WorldError with the end of the log on exit or timeout.
@@ -301,9 +294,9 @@ class ProcessNode(RealNode):
                     if not until_loaded:
                         return
                     deadline = time.monotonic() + READY_SECONDS_MAX
-                    time.sleep(READY_STEP_SECONDS)
+                    unmocked.time_sleep(READY_STEP_SECONDS)
                 except redis.ConnectionError, redis.TimeoutError:
-                    time.sleep(READY_STEP_SECONDS)
+                    unmocked.time_sleep(READY_STEP_SECONDS)
                 else:
                     return
         exit_code = process.returncode

@@ -30,6 +30,7 @@ from collections.abc import Callable, Collection
 from random import Random
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from redislab import unmocked
 from redislab.worlds.real import descriptors
 from redislab.worlds.real.syn_filter import SynFilter
 from redislab.worlds.real.tls_session import TlsSession, is_client_hello
@@ -61,7 +62,7 @@ async def drain_sockets(count_reads: Callable[[], int]) -> None:
     while (reads := count_reads()) != before and time.monotonic() < deadline:
         before = reads
         for _ in range(_DRAIN_ITERATIONS):
-            await asyncio.sleep(0)
+            await unmocked.asyncio_sleep(0)
 
 
 class Link:

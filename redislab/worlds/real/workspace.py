@@ -15,6 +15,7 @@ from pathlib import Path
 from secrets import token_hex
 from threading import Lock
 
+from redislab import unmocked
 from redislab.worlds.real import watchdog
 
 EXIT_TIMEOUT_SECONDS = 5.0
@@ -67,7 +68,7 @@ class Workspace:
         shutil.rmtree(self.path, ignore_errors=True)
         assert process.stdin is not None, "the watchdog's stdin is a pipe"
         process.stdin.close()
-        process.wait(EXIT_TIMEOUT_SECONDS)
+        unmocked.wait(process, EXIT_TIMEOUT_SECONDS)
 
     def _send(self, line: str) -> None:
         """Write a command to the watchdog's stdin, ignoring errors."""

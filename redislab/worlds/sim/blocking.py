@@ -26,7 +26,7 @@ import redis.lock
 from redis.asyncio.keyspace_notifications import AsyncClusterKeyspaceNotifications
 from redis.keyspace_notifications import AbstractKeyspaceNotifications, ClusterKeyspaceNotifications
 
-from redislab import redis_adapter
+from redislab import redis_adapter, unmocked
 from redislab.worlds import progress
 from redislab.worlds.sim import own_connections
 from redislab.worlds.sim.loop import DeadlockError
@@ -160,7 +160,7 @@ async def _transaction_async(driver: Driver, original: Any, /, *args: Any, **kwa
         try:
             return await attempt(*args, **kwargs)
         except _WatchDelayError as delay:
-            await asyncio.sleep(delay.args[0])
+            await unmocked.asyncio_sleep(delay.args[0])
 
 
 def _call_on_own_loop(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
@@ -296,7 +296,7 @@ async def _acquire_async(
     async def sleep(seconds: float) -> None:
         if wait.is_check_due():
             wait.check(await lock.redis.pttl(lock.name))
-        await asyncio.sleep(seconds)
+        await unmocked.asyncio_sleep(seconds)
 
     checked = SimpleNamespace(**vars(asyncio) | {"sleep": sleep})
     acquire = redis_adapter.async_lock_acquire(original, checked, _uuid_module(driver))

@@ -1,9 +1,9 @@
 """`--cluster create`, `add-node` and `del-node`."""
 
-import asyncio
 from collections.abc import Sequence
 from itertools import cycle
 
+from redislab import unmocked
 from redislab.cluster.slots import iter_slots
 from redislab.labs.cluster.formation import slot_shares
 from redislab.labs.cluster.manager.check import check_cluster, nodes_agree
@@ -133,7 +133,7 @@ async def _wait_for_join(manager: Manager, nodes: Sequence[Node]) -> None:
     manager.write("Waiting for the cluster to join")
     masters = {node.id for node in manager.masters}
     for _ in range(round(READY_SECONDS / _POLL_SECONDS)):
-        await asyncio.sleep(_POLL_SECONDS)
+        await unmocked.asyncio_sleep(_POLL_SECONDS)
         now = [await manager.load_node(node.handle) for node in nodes]
         known = [{view.id for view in node.views.values()} for node in now]
         if nodes_agree(now) and all(masters <= each for each in known):

@@ -4,13 +4,13 @@ A connection is only ever made from a `NodeHandle` of the lab. An address that t
 that a node reports, is looked up among those handles.
 """
 
-import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 import redis
 
+from redislab import unmocked
 from redislab.cluster.slots import iter_slots
 from redislab.labs.cluster import migration
 from redislab.labs.cluster.manager.options import ManagerError, Options
@@ -213,7 +213,7 @@ class Manager:
         """
         move = _move(slot, source, target)
         await self._run(migration.open_slot(move))
-        await asyncio.sleep(self._slot_open_s)
+        await unmocked.asyncio_sleep(self._slot_open_s)
         count = await self.move_keys(slot, source, target)
         await self.assign_slot(slot, target, source)
         return count
