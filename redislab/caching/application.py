@@ -15,6 +15,7 @@ from redis import RedisError
 from redis.asyncio import RedisCluster
 from redis.exceptions import RedisClusterException
 
+from redislab import unmocked
 from redislab.caching.database import Database
 from redislab.caching.guard import ApplicationError, Failure, Guard, check_coroutine_function
 from redislab.caching.handler import Handler
@@ -22,7 +23,7 @@ from redislab.caching.report import Report, make_report
 from redislab.caching.requests import Request, Step
 from redislab.caching.tracing import trace_client
 from redislab.caching.workload import KEYS_MAX, Arrival, Kind, Workload
-from redislab.caching.written_keys import WrittenKeys
+from redislab.caching.written_keys import RealKeys, WrittenKeys, first_remaining
 from redislab.i18n import tr
 from redislab.labs.core.limits import MAX_RUN_SECONDS
 from redislab.labs.internals import Internals
@@ -63,7 +64,8 @@ class Application:
 
     On an attached lab, `cache` puts `lab.keys_prefix` before every key and removes it from replies,
     so your code sees no real key. It refuses most commands without keys, such as `FLUSHALL`. If the
-    prefix is "", every command is sent as it is, and another application deletes nothing.
+    prefix is "", every command is sent as it is, and another application deletes nothing. Instead,
+    one whose workload has the same prefix doesn't start while the earlier one's keys exist.
 
     Args:
         lab: Any lab, in any world.
@@ -85,7 +87,7 @@ class Application:
         TypeError: A function is not `async`, or has the wrong parameters.
         ValueError: The workload has writes, and there is no `update`.
         DrillsOffError: The lab is attached to your servers without `drills=True`.
-        ApplicationError: An earlier application's keys can't be deleted.
+        ApplicationError: An earlier application's keys can't be deleted, or are real keys.
     """
 
     def __init__(
@@ -399,7 +401,7 @@ class Application:
             with self._guard.simulating():
                 yield
             if self.lab.world != "sim" and not self.lab.closed:
-                self.lab.run(asyncio.sleep(0))  # a stall that has just begun holds this up
+                self.lab.run(unmocked.asyncio_sleep(0))  # a stall that has just begun holds this up
         except ApplicationError:
             self._guard.stall = None  # a stuck lab has reported it already
             raise
@@ -489,11 +491,11 @@ class Application:
         loop = asyncio.get_running_loop()
         start = loop.time()
         for arrival, key in [(each, schedule(each)) for each in arrivals]:
-            while key in self._scheduled:  # noqa: ASYNC110 - it arrives, or `_halt` cancels it
-                await asyncio.sleep(max(start + arrival.at - loop.time(), _POLL_SECONDS))
+            while key in self._scheduled:
+                await unmocked.asyncio_sleep(max(start + arrival.at - loop.time(), _POLL_SECONDS))
         for request in begun:
-            while request.ended is None:  # noqa: ASYNC110 - an event would burden every request
-                await asyncio.sleep(_POLL_SECONDS)
+            while request.ended is None:
+                await unmocked.asyncio_sleep(_POLL_SECONDS)
 
     async def _warm(self, keys: list[str]) -> None:
         for batch in batched(keys, _WARMUP_BATCH_SIZE, strict=False):
@@ -538,6 +540,7 @@ class _SharedCache:
     def __init__(self, lab: Lab) -> None:
         self.written = WrittenKeys(is_attached=Internals(lab).is_attached)
         self._user: Application | None = None
+        self._real_keys: list[tuple[Application, RealKeys]] = []
 
     def hand_to(self, app: Application) -> None:
         """Stop another application that has used the cache, and delete its keys."""
@@ -545,17 +548,33 @@ class _SharedCache:
             return
         if self._user is not None and self._user._supervisor is not None:
             self._user.close()
-        if self.written:
-            try:
+        if self._user is not None and (real := self.written.take_real()):
+            self._real_keys.append((self._user, real))
+        try:
+            if self.written:
                 app.lab.run(self.written.delete())
-            except (RedisError, RedisClusterException, TimeoutError) as error:
-                message = tr(
-                    "The previous application's keys can't be deleted ({error}). Repair the lab"
-                    " first, or use a new one.",
-                    error=str(error) or type(error).__name__,
-                )
-                raise ApplicationError(message) from error
+            self._refuse_real_keys(app)
+        except (RedisError, RedisClusterException, TimeoutError) as error:
+            message = tr(
+                "The previous application's keys can't be deleted ({error}). Repair the lab"
+                " first, or use a new one.",
+                error=str(error) or type(error).__name__,
+            )
+            raise ApplicationError(message) from error
         self._user = app
+
+    def _refuse_real_keys(self, app: Application) -> None:
+        """Raise if an application would be blamed for values from another one's database."""
+        for writer, real in self._real_keys:
+            is_shared = writer is not app and writer.workload.prefix == app.workload.prefix
+            if is_shared and (key := app.lab.run(first_remaining(real))) is not None:
+                message = tr(
+                    "An earlier application wrote real keys, such as {key}, and this one would read"
+                    " their values. redislab deletes no real key, so delete them yourself, or give"
+                    " this application's Workload another prefix.",
+                    key=key.decode(errors="replace"),
+                )
+                raise ApplicationError(message)
 
 
 def _check_type(value: object, name: str, expected: type) -> None:

@@ -7,7 +7,7 @@ and neither a proxy nor an attached lab allows it.
 import asyncio
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import batched
+from itertools import batched, compress
 from typing import Any
 
 from redis.exceptions import ReadOnlyError
@@ -20,6 +20,9 @@ _SCRIPTS = (b"eval", b"evalsha", b"fcall")
 _BATCH_SIZE = 500
 _TIMEOUT_SECONDS = 10.0
 
+type RealKeys = dict[Any, dict[bytes, None]]
+"""Keys without a prefix on attached servers, by the client that wrote them."""
+
 
 class WrittenKeys:
     """The keys that may have been written, by client and by the key prefix that it had then.
@@ -31,6 +34,7 @@ class WrittenKeys:
     def __init__(self, *, is_attached: bool) -> None:
         self._is_attached = is_attached
         self._keys: dict[tuple[Any, str], dict[bytes, None]] = {}
+        self._real: RealKeys = {}
 
     def __bool__(self) -> bool:
         return any(self._keys.values())
@@ -38,10 +42,19 @@ class WrittenKeys:
     def add(self, client: Any, call: Call) -> None:
         """Note the keys that a command or a pipeline may write."""
         prefix = _prefix_of(client)
-        if call and (prefix or not self._is_attached):
-            for command in call[1:] if call[0] == "PIPELINE" else [call]:
-                for key in _keys_written_by(command):
+        if not call:
+            return
+        for command in call[1:] if call[0] == "PIPELINE" else [call]:
+            for key in _keys_written_by(command):
+                if self._is_attached and not prefix:
+                    self._real.setdefault(client, {})[key] = None
+                else:
                     self._keys.setdefault((client, prefix), {})[key] = None
+
+    def take_real(self) -> RealKeys:
+        """Return the real keys that were noted since the last call."""
+        real, self._real = self._real, {}
+        return real
 
     async def delete(self) -> None:
         """Delete the keys, each with the client that wrote it, which knows its server and database.
@@ -58,6 +71,23 @@ class WrittenKeys:
                         await client.delete(*batch)
                 for key in batch:
                     del keys[key]
+
+
+async def first_remaining(real: RealKeys) -> bytes | None:
+    """Return one of these keys that still exists, and that no prefix hides by now.
+
+    Raises:
+        redis.RedisError, TimeoutError: A server refuses or doesn't answer.
+    """
+    for client, keys in real.items():
+        for batch in () if _prefix_of(client) else batched(keys, _BATCH_SIZE, strict=False):
+            pipeline = client.pipeline(transaction=False)
+            for key in batch:
+                pipeline.exists(key)
+            async with asyncio.timeout(_TIMEOUT_SECONDS):
+                for key in compress(batch, await pipeline.execute()):
+                    return key
+    return None
 
 
 def _prefix_of(client: Any) -> str:

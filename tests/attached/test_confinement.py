@@ -7,7 +7,7 @@ import redis
 
 from redislab import attach
 from redislab.attached.allowed_commands import WITHOUT_KEYS
-from redislab.caching import Application, Arrival, Workload
+from redislab.caching import Application, ApplicationError, Arrival, Workload
 from redislab.caching.strategies import strategy
 from redislab.worlds.base import WorldError
 
@@ -173,6 +173,11 @@ def test_a_second_application_deletes_no_real_key(deployment):
         lab.keys_prefix = ""
         third = application(lab)
         assert client.getdel("product:1") == b"real"
-        third.play(read)
-        application(lab)
+        third.play([Arrival(0, "update", "product:1"), Arrival(0.05, "get", "product:1")])
+        with pytest.raises(ApplicationError, match="wrote real keys, such as product:1,"):
+            application(lab)  # whose database has never had that value
+        Application(lab, *strategy("cache-aside"), workload=Workload(keys=2, prefix="other:"))
+        assert not third.play(read).failures
         assert client.delete("product:1", f"{prefix}product:1") == 2
+        assert not application(lab).play(read).failures
+        assert client.delete("product:1") == 1
