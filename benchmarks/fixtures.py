@@ -5,6 +5,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
+from itertools import batched
 from pathlib import Path
 from statistics import median
 
@@ -15,6 +16,8 @@ SETUP_SECONDS_MAX = 0.3
 RESET_MS_MAX = 10.0
 FAILOVER_SECONDS_MAX = 3.0
 HEALTHY_TESTS = 60
+KEPT_KEYS_RATIO_MAX = 1.1
+CLASSES_PER_ROUND = 20
 
 # A failover takes longer at some points of Sentinel's one-second cycles, so the tests wait first.
 TESTS = """
@@ -49,17 +52,44 @@ def client(redis_url):
 def test_healthy(client, repeat):
     assert client.incr("key") == 1
 """
+# Every other class runs without the plugin's module that looks for the keys of wider fixtures.
+TESTS_IN_CLASSES = """
+import pytest
+import redis
+
+from redislab.testing import wider_fixtures
+
+
+class Base:
+    @pytest.fixture(scope="class")
+    @classmethod
+    def client(cls, redis_url):
+        with redis.Redis.from_url(redis_url) as client:
+            yield client
+
+    @pytest.mark.parametrize("repeat", range({tests}))
+    def test_healthy(self, client, repeat, pytestconfig):
+        assert client.incr("key") == 1
+        plugins = pytestconfig.pluginmanager
+        if repeat == {tests} - 1 and plugins.is_registered(wider_fixtures):
+            plugins.unregister(wider_fixtures)
+        elif repeat == {tests} - 1:
+            plugins.register(wider_fixtures)
+
+
+globals().update({{f"Test{{n}}": type(f"Test{{n}}", (Base,), {{}}) for n in range({classes})}})
+"""
+TESTS_PER_CLASS = 5
 CONFTEST = """
 import json
 
-seconds = {"setup": [], "teardown": [], "failover": []}
+seconds = {"setup": [], "call": [], "teardown": [], "failover": []}
 
 
 def pytest_runtest_logreport(report):
+    seconds[report.when].append(report.duration)
     if report.when == "call":
         seconds["failover"].append(dict(report.user_properties).get("failover"))
-    else:
-        seconds[report.when].append(report.duration)
 
 
 def pytest_sessionfinish():
@@ -75,6 +105,7 @@ def fixture_rows(plan: Plan) -> Iterator[Row]:
         detail = f"the median of {len(resets)}; the slowest {1000 * max(resets):.1f} ms"
         what = f"a reset after a test without faults, {world}"
         yield Row(what, 1000 * median(resets), RESET_MS_MAX, "at most", "ms", detail)
+        yield kept_keys_row(world, plan)
         seconds = run_tests(world, TESTS.format(count=2 * plan.rounds))
         between = between_tests(seconds)
         detail = f"median {median(between):.2f} s; the first test {seconds['setup'][0]:.2f} s"
@@ -83,6 +114,20 @@ def fixture_rows(plan: Plan) -> Iterator[Row]:
         detail = f"median {median(failovers):.2f} s"
         what = f"failover() and the next write, {world}"
         yield Row(what, max(failovers), FAILOVER_SECONDS_MAX, "at most", "s", detail)
+
+
+def kept_keys_row(world: str, plan: Plan) -> Row:
+    """Compare classes whose fixture writes no key, with and without the search for such keys."""
+    tests = TESTS_IN_CLASSES.format(tests=TESTS_PER_CLASS, classes=CLASSES_PER_ROUND * plan.rounds)
+    seconds = run_tests(world, tests)
+    each_test = map(sum, zip(seconds["setup"], seconds["call"], seconds["teardown"], strict=True))
+    each_class = list(map(sum, batched(each_test, TESTS_PER_CLASS, strict=True)))
+    on, off = median(each_class[::2]), median(each_class[1::2])
+    detail = (
+        f"{1000 * on:.1f} ms against {1000 * off:.1f} ms for a class of {TESTS_PER_CLASS} tests"
+    )
+    what = f"looking for fixtures' keys / not looking, {world}"
+    return Row(what, on / off, KEPT_KEYS_RATIO_MAX, "at most", "x", detail)
 
 
 def between_tests(seconds: dict[str, list[float]]) -> list[float]:

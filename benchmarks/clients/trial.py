@@ -34,7 +34,7 @@ Result = dict[str, Any]
 
 _UP_ARGUMENTS = {
     "sentinel": ["sentinel", "--sentinels=3"],
-    "cluster": ["cluster"],
+    "cluster": ["cluster", "--config=cluster-node-timeout=1000"],
     "url": ["sentinel"],
 }
 _FIRST_MASTERS_SLOTS = range(1, 5461)  # the faults hit that master
@@ -101,6 +101,13 @@ class _Lab:
             time.sleep(_POLL_SECONDS)
         raise TimeoutError("no node accepts writes")
 
+    def use_sentinels_timer(self) -> None:
+        """Let Sentinel replace a master by itself, which takes another timeout than the default."""
+        name, service = "down-after-milliseconds", os.environ["REDIS_SERVICE"]
+        for each in self.sentinels:
+            usual = each.sentinel_master(service)[name]
+            each.execute_command("SENTINEL", "SET", service, name, usual + 1)
+
     @contextmanager
     def without_failover(self) -> Iterator[None]:
         name, service = "down-after-milliseconds", os.environ["REDIS_SERVICE"]
@@ -122,6 +129,7 @@ def _trial(
     lab: _Lab, schedules: Sequence[Schedule], names: Sequence[str], folder: Path
 ) -> list[Any]:
     results = []
+    lab.use_sentinels_timer()
     with ExitStack() as running:
         programs = [
             running.enter_context(_started(name, schedules[0].deployment, folder, lab.tag))

@@ -69,6 +69,8 @@ faults, or the lab rejected a command because it follows Redis 7.0.
 _EPILOG = """\
 The control port takes these commands from redis-cli or any other Redis client.
 A fault replies OK once it has taken effect, and lasts until HEAL or RESET.
+During CRASH, FREEZE, FULL-DISK or SLOW-RESTART, only a failover that you send
+or PARTITION master replaces the master.
 Without a node, it hits the master, or the first one if there are several.
 An optional argument can be skipped with *, as in LOSE-REPLY * mykey.
 

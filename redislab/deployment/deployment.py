@@ -16,11 +16,13 @@ import redis
 from redislab import paths
 from redislab.deployment.access import Access
 from redislab.deployment.baseline import Baseline
-from redislab.deployment.topologies import TOPOLOGIES, with_defaults
+from redislab.deployment.kept_keys import KeptKeys
+from redislab.deployment.topologies import TOPOLOGIES, sets_timeout, with_defaults
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.core.faults.counts import FaultCounts as FaultCounts  # noqa: PLC0414
 from redislab.labs.core.faults.faults import Fault as Fault  # noqa: PLC0414 - the package exports it
 from redislab.labs.core.faults.faults import Faults as Faults  # noqa: PLC0414
+from redislab.labs.internals import Internals
 from redislab.labs.lab import Lab
 from redislab.worlds.base import Address, NodeHandle
 from redislab.worlds.real.endpoint import Endpoint
@@ -89,7 +91,8 @@ class Deployment:
         acl: That user's rules, such as "~app:* +@all -@dangerous". None allows everything.
         bind: The IPv4 address of the URLs. Any other than loopback needs a password.
         arguments: Arguments for the lab, such as `replicas=2`, `password=...`, `config={...}` or,
-            in the world "redis", `program="valkey"`.
+            in the world "redis", `program="valkey"`. With `down_after_ms` or `node_timeout_ms`, a
+            replica takes over during an outage by itself; see `Faults`.
 
     Attributes:
         topology: The name of the current topology.
@@ -131,6 +134,7 @@ class Deployment:
         self._is_closed = self._is_serving = False
         self._replacing = RLock()  # a new connection waits for the next lab
         self._reader_turns = count()
+        self.kept_keys = KeptKeys()  # those of pytest's wider fixtures
         with ExitStack() as resources:
             self._tls, self._ca_file = None, ""
             if tls:
@@ -141,6 +145,7 @@ class Deployment:
             resources.callback(self.endpoint.close)
             self._reader_port = self.endpoint.listen(self._reader, reader_port)[1]
             self._start(topology, settings)
+            self._begin_test(has_timeout=sets_timeout(arguments))
             self._resources = resources.pop_all()
 
     def __enter__(self) -> Self:
@@ -195,17 +200,19 @@ class Deployment:
         """
         arguments = _with_absolute_program(arguments)
         settings = with_defaults(topology, arguments) if topology else self._settings | arguments
+        has_timeout = sets_timeout(arguments) or (not topology and self._has_timeout)
         topology = topology or self.topology
         self._access.lab_arguments(topology, settings)
         with self._replacing:
             is_same = (topology, settings) == (self.topology, self._settings)
             if is_same and not self.lab.closed and self._restore():
                 self.faults = Faults(self.lab)
-                return
-            self.endpoint.disconnect()
-            self.lab.close()
-            self.endpoint.interceptors = ()
-            self._start(topology, settings)
+            else:
+                self.endpoint.disconnect()
+                self.lab.close()
+                self.endpoint.interceptors = ()
+                self._start(topology, settings)
+            self._begin_test(has_timeout=has_timeout)
 
     def close(self) -> None:
         """Stop the lab and release the URL's port. This method is idempotent."""
@@ -214,6 +221,11 @@ class Deployment:
         with self._replacing:
             self.lab.close()
         self._resources.close()
+
+    def _begin_test(self, *, has_timeout: bool) -> None:
+        self._has_timeout = has_timeout
+        Internals(self.lab).injector.takeovers.set_manual(is_on=not has_timeout)
+        self.kept_keys.write(self.lab)
 
     def _restore(self) -> bool:
         """Make the current lab as new, and return whether that has worked."""

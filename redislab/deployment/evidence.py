@@ -31,8 +31,8 @@ _NO_RETURN = (
     " server again."
 )
 _NO_REPLICATION = (
-    "nothing was written, so the replicas missed nothing. Let the application write during the"
-    " fault."
+    "no write changed any data, so the replicas missed nothing. Let the application write during"
+    " the fault, and check that it names the right key."
 )
 _NO_KEYS = "the cache was empty already. Let the application fill it first."
 _NO_WRITE = (
@@ -177,11 +177,12 @@ def _cause_despite_traffic(fault: Injection, counts: FaultCounts) -> str:
         return _CAUSES[row.method]
     if fault.scope is not None and fault.scope.is_at_replication:
         return _NO_REPLICATION
-    if "broken_connections" in row.evidence and not fault.was_in_use:
+    is_met_later = "broken_connections" in row.evidence and not fault.lasts
+    if is_met_later and not fault.was_in_use:
         return _NO_REQUEST
     if "refused" in row.evidence and counts.commands:
         return _NO_WRITE
-    return _NO_RETURN if "broken_connections" in row.evidence else _NO_COMMAND
+    return _NO_RETURN if is_met_later else _NO_COMMAND
 
 
 def _call(fault: Injection) -> str:

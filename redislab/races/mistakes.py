@@ -37,7 +37,7 @@ class EarlierData:
         }
 
     def note_setup(self) -> None:
-        """Excuse the keys that `setup` has just written again."""
+        """Excuse the keys that `setup` or a wider fixture has just written again."""
         if self._erased:
             self._erased -= _contents(self._deployment).keys()
 

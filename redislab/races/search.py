@@ -207,10 +207,11 @@ class _Search:
     ) -> tuple[Order, Scheduler]:
         # Reading the counts excuses this fault, which is ours and which no actor has to meet.
         _ = self.deployment.faults.cold_cache().counts
+        self.deployment.kept_keys.write(self.deployment.lab)
         if self.setup is not None:
             caller.call(self.setup)
-            if is_first:
-                self._earlier.note_setup()
+        if is_first:
+            self._earlier.note_setup()
         stall_seconds = self.limits.stall_seconds * (_WARM_UP_FACTOR if is_first else 1)
         limits = replace(self.limits, stall_seconds=stall_seconds)
         scheduler = Scheduler(actors, limits, self.false_polls)

@@ -60,7 +60,7 @@ def redis_url(_redislab_deployment: Deployment) -> str:
     """Return a URL that follows the master, and stays the same for the whole run.
 
     Its scope is the session, so a fixture that starts a server or a worker can use it. Even so,
-    each test that depends on it starts with an empty, healthy lab.
+    each test that depends on it starts with a healthy lab, and only its wider fixtures' keys.
     """
     return _redislab_deployment.url
 

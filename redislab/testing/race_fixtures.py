@@ -1,15 +1,5 @@
 """The fixtures that try every order of two or three requests, with `redislab.races`.
 
-```python
-def test_no_visit_is_lost(redis_url, find_race):
-    client = redis.Redis.from_url(redis_url)
-
-    def visit():
-        client.incr("visits")
-
-    find_race(visit, visit, check=lambda: client.get("visits") == b"2")
-```
-
 PYTEST_DONT_REWRITE, as in the package.
 """
 
@@ -37,7 +27,7 @@ def find_race(
 
     It fails the test with the shortest failing order, and also if it hasn't tried every order or
     sees a likely mistake. With `raises=False` it only returns the result, for you to judge. Redis
-    is emptied before each order, so write your data in `setup`.
+    has only the keys of wider fixtures before each order, so write your own data in `setup`.
     """
     from redislab import races
 

@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from redislab.deployment import Addresses, Deployment, Faults
     from redislab.labs.lab import Lab
 
-_DOWN_AFTER_MS = 1000  # of a test's own lab; users' tests rely on its timing
 _SIMULATED_MESSAGE = (
     "this test already runs in a simulation, which has no address. Name redis_url among its"
     " arguments, so that it runs in the world 'live'"
@@ -45,9 +44,7 @@ _FAULTS = pytest.StashKey["Faults"]()
 def deployment_of(config: pytest.Config, settings: Any = None) -> Deployment:
     """Return the run's deployment, and start it on first use. Each xdist worker has its own.
 
-    Args:
-        config: The run.
-        settings: Its options, if pytest hasn't finished parsing them.
+    `settings` has the run's options, if pytest hasn't finished parsing them.
     """
     if config.stash.get(_OWN_LAB, False):
         raise RuntimeError(_SIMULATED_MESSAGE)
@@ -72,15 +69,31 @@ def addresses(config: pytest.Config) -> Addresses | None:
     return config.stash[_SHARED].deployment.addresses if _SHARED in config.stash else None
 
 
+def usable_deployment(config: pytest.Config) -> Deployment | None:
+    """Return the run's deployment, if that has started, and waiting for its thread can't hang."""
+    shared = config.stash.get(_SHARED, None)
+    return shared.deployment if shared and not environment.patching_problem() else None
+
+
 def prepare(item: pytest.Item) -> None:
-    """Reset the run's deployment for a test that needs it, unless it is still as new.
+    """Give a test that needs the run's deployment a clean one, and begin to watch it."""
+    if options.needs_sockets(item):
+        deployment = deployment_of(item.config)
+        clean(item)
+        report.watch(item, deployment.lab, deployment.addresses)
+
+
+def clean(item: pytest.Item) -> bool:
+    """Reset the run's deployment unless it is still as new, and return whether there is one.
 
     Raises:
         TypeError: The test's marker has a password, which would change the URL.
     """
-    if not options.needs_sockets(item):
-        return
-    arguments = _arguments_of(item, options.seed_of(item))
+    if (deployment := usable_deployment(item.config)) is None:
+        return False
+    shared = item.config.stash[_SHARED]
+    is_used_here = options.needs_sockets(item)
+    arguments = _arguments_of(item, options.seed_of(item)) if is_used_here else shared.arguments
     fixtures = set(getattr(item, "fixturenames", ()))
     fields = {field for _, field in item.config.getoption("redislab_env")}
     has_url = fields or fixtures & {"redis_url", "redislab_url"}
@@ -89,32 +102,26 @@ def prepare(item: pytest.Item) -> None:
             "the URL stays the same for the whole run, so a test can't set a password."
             " Use --redislab-password"
         )
-    deployment = deployment_of(item.config)
-    shared = item.config.stash[_SHARED]
     is_as_new = not shared.is_used and arguments == shared.arguments and not deployment.lab.closed
     if not (is_as_new and deployment.faults.traffic == shared.traffic and deployment.is_calm):
         shared.is_used = True  # in case the reset fails
         deployment.reset(**arguments)
-    shared.is_used, shared.arguments = False, arguments
+    # Kept keys can expire, or go out of scope, without any traffic.
+    shared.is_used, shared.arguments = bool(deployment.kept_keys), arguments
     shared.traffic = deployment.faults.traffic
-    report.watch(item, deployment.lab, deployment.addresses)
+    return True
 
 
 @contextmanager
 def lab_for(item: pytest.Item, seed: int) -> Generator[Lab]:
     """Return a context with a test's lab: the deployment's, or a new one that it closes."""
-    from redislab.deployment.topologies import TOPOLOGIES, with_defaults
+    from redislab.deployment.topologies import start_own_lab
 
     if options.needs_sockets(item):
         item.config.stash[_SHARED].is_used = True
         yield deployment_of(item.config).lab
         return
-    arguments = _arguments_of(item, seed)
-    if (topology := arguments.pop("topology")) == "sentinel":
-        arguments.setdefault("down_after_ms", _DOWN_AFTER_MS)
-    settings = with_defaults(topology, arguments)
-    create: Any = TOPOLOGIES[topology].lab_class
-    with create(options.world_of(item.config), **settings) as lab:
+    with start_own_lab(options.world_of(item.config), **_arguments_of(item, seed)) as lab:
         item.config.stash[_OWN_LAB] = True
         report.watch(item, lab, None)
         yield lab

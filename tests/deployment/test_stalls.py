@@ -31,7 +31,7 @@ def test_a_sentinels_clock_skips_a_stall_but_not_a_fault():
 
 @pytest.mark.integration
 def test_a_stall_of_the_servers_thread_causes_no_tilt_and_a_frozen_sentinel_does():
-    with Deployment() as deployment:
+    with Deployment(down_after_ms=1500) as deployment:
         lab, faults = deployment.lab, deployment.faults
         lab.backend.background().run_callback(lambda: time.sleep(STALL_SECONDS))
         with faults.freeze():  # which Sentinel has to notice by itself
@@ -59,7 +59,7 @@ def test_a_real_sentinel_that_has_stalled_acts_in_the_same_test_and_in_the_next(
         os.kill(process, signal.SIGCONT)
         until(lambda: is_in_tilt(deployment.lab))
 
-    with Deployment(world="redis") as deployment:
+    with Deployment(world="redis", down_after_ms=1500) as deployment:
         stall()
         deployment.reset()
         assert not is_in_tilt(deployment.lab)

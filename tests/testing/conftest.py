@@ -6,6 +6,7 @@ import pytest
 
 from redislab import SentinelLab, SingleLab, caching, testing
 from redislab.deployment import Addresses, Faults
+from redislab.deployment.kept_keys import KeptKeys
 from tests.conventions.source_files import ROOT
 
 
@@ -53,7 +54,7 @@ def deployments(monkeypatch):
         )
 
         def __init__(self, **arguments):
-            self.calls, self.lab = [], None
+            self.calls, self.lab, self.kept_keys = [], None, KeptKeys()
             self.reset(**arguments)
             made.append(self)
 
@@ -64,6 +65,7 @@ def deployments(monkeypatch):
                 raise ValueError("too few replicas")
             self.lab, self.is_calm = SingleLab(), True
             self.faults = Faults(self.lab)
+            self.kept_keys.write(self.lab)
 
         def close(self):
             if self.lab is not None:

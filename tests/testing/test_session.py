@@ -217,3 +217,25 @@ def test_only_faults_at_the_url_need_the_deployment(run, deployments):
             assert "_redislab_deployment" in request.fixturenames
     """
     run(source, f"{SINGLE} -Wignore::redislab.testing.NoEvidenceWarning").assert_outcomes(passed=2)
+
+
+@pytest.mark.end_to_end
+def test_a_replica_ends_an_outage_only_if_the_marker_sets_the_timeout(run):
+    result = run("""
+        import time
+
+        import pytest, redis
+
+        def test_a_slow_application(lab_client, crash):
+            with crash(), pytest.raises(redis.ConnectionError):
+                time.sleep(8)
+                lab_client.get("k")
+
+        @pytest.mark.redislab(down_after_ms=1000)
+        def test_with_the_timer(lab_client, crash):
+            lab_client.set("k", 1)
+            with crash():
+                time.sleep(8)
+                assert lab_client.set("k", 2)
+    """)
+    result.assert_outcomes(passed=2)

@@ -16,7 +16,8 @@ from redislab.labs.cluster import migration, nodes_file, recovery
 from redislab.labs.cluster.reshard import validate_slot
 from redislab.labs.cluster.snapshot import ClusterSnapshot, OwnedRange, overlay_ranges
 from redislab.labs.core import readiness
-from redislab.labs.core.faults.roles import Roles
+from redislab.labs.core.faults.roles import RETURN_SECONDS, Roles
+from redislab.labs.core.faults.servers import Override
 from redislab.worlds.base import NodeHandle
 
 if TYPE_CHECKING:
@@ -78,6 +79,43 @@ class ClusterRoles(Roles["ClusterLab"]):
         # Another fault can keep the cluster down, although this failover has worked.
         if not informed and (self.lab.world == "sim" or master in self.masters()):
             raise self.timed_out(f"no replica replaced {master}")
+
+    def hold_takeover(self, master: str) -> Callable[[], None] | None:
+        """Bar a master's replicas from elections, and keep the other shards up meanwhile."""
+        changes, replicas = self.lab._changes, self.replicas_of(master)
+        timeouts = {int(self.setting(name, "cluster-node-timeout")) for name in replicas}
+        usual = changes.current_arguments["node_timeout_ms"]
+        if not replicas or "node_timeout_ms" in changes.arguments or timeouts != {usual}:
+            return None
+        no_failover = Override(self, {"cluster-replica-no-failover": "yes"})
+        partial_coverage = Override(self, {"cluster-require-full-coverage": "no"})
+        for name in self.servers():
+            partial_coverage.apply(name)
+            if name in replicas:
+                no_failover.apply(name)
+
+        def is_heard() -> bool:
+            if master not in self.masters():
+                return True
+            views = [x.sights[master] for x in self._last_seen.members if master in x.sights]
+            return all(x.linked and not (x.suspected or x.failed) for x in views)
+
+        def release() -> None:
+            self.poll(is_heard, RETURN_SECONDS)  # or a replica would act on the old FAIL flag
+            no_failover.lift()
+            partial_coverage.lift()
+
+        return release
+
+    def force_failover(self, master: str) -> None:
+        """Send `CLUSTER FAILOVER FORCE` to the replica that has the most data."""
+        replicas = filter(self.is_running, self.replicas_of(master))
+        best = max(replicas, key=lambda name: self.info(name).get("master_repl_offset", 0))
+        self.send(best, "CLUSTER", "FAILOVER", "FORCE")
+
+    def wait_for_successor(self, master: str) -> None:
+        """Wait as for a failover that the nodes have begun by themselves."""
+        self.replace(master, wait=True)
 
     def switch(self, master: str, replica: str) -> None:
         """Use `CLUSTER FAILOVER`, after which the old master redirects with `MOVED`."""

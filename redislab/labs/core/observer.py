@@ -10,6 +10,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab.labs.core.faults.counts import Progress
 from redislab.labs.core.snapshot import NodeSnapshot, node_snapshot
 from redislab.labs.core.stored_keys import StoredKey, key_in_memory, query_key
 from redislab.worlds.base import OBSERVER, NodeHandle
@@ -111,6 +112,22 @@ class Observer:
         except redis.RedisError:
             client.connection_pool.disconnect()
             return [None] * len(keys)
+
+    def progress(self, name: str) -> Progress | None:
+        """Return how much a server has written, or None if it does not answer.
+
+        In `sim` it comes from the node's memory, because a query would take lab time.
+        """
+        world: Any = self._lab.backend
+        if self._lab.world == "sim":
+            if (node := world.running(name)) is None:
+                return None
+            saves, offset = node.persistence.saving.saves, node.replication.history.offset
+            return Progress(node.engine.dirty, saves, offset)
+        if not (info := self.info(name)):
+            return None
+        saves = info.get("rdb_saves", info["rdb_last_save_time"])  # Redis 6.2 has only the time
+        return Progress(info["rdb_changes_since_last_save"], saves, info["master_repl_offset"])
 
     def send_to_each(self, nodes: Iterable[NodeHandle], *commands: Sequence[object]) -> list[str]:
         """Send commands to nodes, past all network faults; return those that did not answer."""

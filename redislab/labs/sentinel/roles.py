@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import redis
 
-from redislab.labs.core.faults.roles import Roles
+from redislab.labs.core.faults.roles import RETURN_SECONDS, Roles
 from redislab.worlds.base import NodeHandle
 
 if TYPE_CHECKING:
@@ -26,6 +26,8 @@ _HURRY_SECONDS = 1.0  # less than Sentinel's timeout, after which it acts by its
 _PAUSED_CATCH_UP_SECONDS = 0.5
 _PAUSE_MS_MAX = 60_000
 _AGREEMENT_SECONDS = 5.0  # a few hello messages
+_DOWN_AFTER = "down-after-milliseconds"
+_NEVER_MS = 24 * 60 * 60 * 1000
 
 
 class MonitoredRoles[LabT: Lab](Roles[LabT]):
@@ -42,6 +44,30 @@ class MonitoredRoles[LabT: Lab](Roles[LabT]):
                 " are running. To kill the master anyway, use a crash"
             )
         self.end_tilt()
+
+    def hold_takeover(self, master: str) -> Callable[[], None] | None:
+        """Lengthen the Sentinels' timeout, so that they keep sending clients to the master."""
+        service, changes = self._service_of(master), self.lab._changes
+
+        def states() -> list[Mapping[str, Any]]:
+            clients: list[Any] = list(map(self.client, self._running_sentinels()))
+            monitored = (each.sentinel_masters() for each in clients)
+            return [each[service] for each in monitored if service in each]
+
+        def is_heard() -> bool:
+            return all(x["flags"] == "master" and not int(x["last-ping-sent"]) for x in states())
+
+        def release() -> None:
+            self.poll(is_heard, RETURN_SECONDS)  # or the whole outage would count as silence
+            self._set_down_after(service, changes.current_arguments["down_after_ms"])
+
+        usual = changes.current_arguments["down_after_ms"]
+        for name in self._running_sentinels():
+            self.info(name)  # which replaces a connection that predates a restart
+        if "down_after_ms" in changes.arguments or any(x[_DOWN_AFTER] != usual for x in states()):
+            return None
+        self._set_down_after(service, _NEVER_MS)
+        return release
 
     def force_failover(self, master: str) -> None:
         """Send `SENTINEL FAILOVER`, again while the Sentinel knows too little of the replicas."""
@@ -83,6 +109,16 @@ class MonitoredRoles[LabT: Lab](Roles[LabT]):
             if aborts := re.findall(r"-failover-abort-[\w-]+", since_switch):
                 return f"The last attempt of {name} ended with {aborts[-1]}"
         return "A majority of the Sentinels must reach each other, and a replica that has synced"
+
+    def _set_down_after(self, service: str, milliseconds: int) -> None:
+        world = self.lab.backend
+        for name in self.named("sentinel"):
+            if self.is_dead(name):
+                line = f"\nsentinel {_DOWN_AFTER} {service} {milliseconds}\n"
+                world.put_config_file(name, world.config_file(name) + line.encode())
+            else:
+                with self.awake(name), suppress(redis.ResponseError):  # it may monitor nothing
+                    self.send(name, "SENTINEL", "SET", service, _DOWN_AFTER, milliseconds)
 
     def _in_tilt(self) -> list[str]:
         return [name for name in self._running_sentinels() if not self._can_act(name)]

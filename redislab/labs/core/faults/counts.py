@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from redislab.labs.core.faults.table import FaultType
 from redislab.worlds.meter import SUBSCRIBED, WAITING, Item, Kind
@@ -16,10 +17,8 @@ _WITHOUT_DATA = frozenset(
 )
 # With these commands, a client asks where a master is now.
 _LOOKUPS = frozenset({"SENTINEL", "CLUSTER"})
-# These aren't flagged as writes, but they may write, or they show the state of replication.
-_REPLICATION_COMMANDS = frozenset(
-    {"EVAL", "EVALSHA", "FCALL", "PUBLISH", "SPUBLISH", "WAIT", "INFO", "ROLE"}
-)
+# These aren't flagged as writes, but they may write.
+_SCRIPTS = frozenset({"EVAL", "EVALSHA", "FCALL"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +82,21 @@ class Scope:
     is_at_replication: bool = False
 
 
+class Progress(NamedTuple):
+    """A server's changes since its last snapshot, its snapshots, and its replication offset."""
+
+    changes: int
+    saves: int
+    offset: int
+
+
+def has_changed_data(before: Progress, after: Progress) -> bool:
+    """Return whether data has changed in between. Pings and `PUBLISH` also move the offset."""
+    if after.saves == before.saves:
+        return after.changes > before.changes
+    return after.offset > before.offset  # a snapshot has reset the count of changes
+
+
 def count(seen: Counter[Item], scope: Scope, errors: Collection[str], lost: int) -> FaultCounts:
     """Return a fault's counts, from all that the meter has seen while it lasted."""
 
@@ -118,7 +132,7 @@ def is_met(seen: Counter[Item], scope: Scope, counts: FaultCounts, evidence: Ite
     """
     hit = {(x.kind, x.detail) for x in seen if x.node in scope.nodes}
     if scope.is_at_replication:
-        return ("error", "MASTERDOWN") in hit or any(map(_needs_replication, counts.names))
+        return any(map(_may_write, counts.names))
     shard = {*scope.nodes, *scope.replicas}
     later = {x.detail for x in seen if x.kind == "command" and x.node in shard}
     has_subscribed = any(name.endswith("SUBSCRIBE") for name in later)
@@ -133,11 +147,11 @@ def is_met(seen: Counter[Item], scope: Scope, counts: FaultCounts, evidence: Ite
     return any(shown[name] for name in evidence)
 
 
-def _needs_replication(command: str) -> bool:
+def _may_write(command: str) -> bool:
     from redislab.server.command_specs import COMMANDS
 
     spec = COMMANDS.get(command.lower().encode())
-    return spec is None or "write" in spec.flags or command in _REPLICATION_COMMANDS
+    return spec is None or "write" in spec.flags or command in _SCRIPTS
 
 
 def has_met_effects(
@@ -152,10 +166,10 @@ def has_met_effects(
         row: The fault's type.
         scope: Where it acts.
         during: What clients did while it lasted.
-        since: What they have done since it began.
+        since: What they have done since it began; `during` if it lasts, as a `with` block does.
         was_in_use: Whether a client had used the lab before it began, in the same test.
     """
-    if "ASK" in row.errors:  # the slots stay where they have moved
+    if "ASK" in row.errors:
         return any((x.kind, x.detail) == ("error", "MOVED") for x in since)
     if "broken_connections" not in row.evidence:
         return False

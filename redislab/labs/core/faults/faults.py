@@ -107,6 +107,11 @@ class Faults:
     the lab's own methods. Where a method takes a `node`, None means the master, or the first one if
     there are several.
 
+    Sentinel or the cluster replaces a master that is dead, frozen or out of disk space for longer
+    than its timeout. In a `Deployment` or a pytest fixture, it does so during `crash`, `freeze`,
+    `full_disk` and `slow_restart` only if you have set `down_after_ms` or `node_timeout_ms`.
+    Otherwise the outage lasts until you end it, or call `failover` or `partition("master")`.
+
     Args:
         lab: The lab.
         endpoint: The endpoint in front of it, which `lose_reply` needs.
@@ -119,6 +124,7 @@ class Faults:
         self.guards: list[Callable[[], AbstractContextManager[object]]] = []
         self._lab, self._roles = lab, lab.roles
         self._injector, self._ledger = lab._injector, lab._injector.ledger
+        self._takeovers = lab._injector.takeovers
         if endpoint is not None:
             self._injector.serve_at(endpoint)
 
@@ -169,7 +175,11 @@ class Faults:
             self._roles.let_replicas_catch_up(master)
         with self._happening("faults.failover", master) as fault:
             self._lab.kill(master)
-        self._roles.replace(master, wait=wait)
+        if not self._takeovers.force(master):
+            self._roles.replace(master, wait=wait)
+        elif wait:
+            self._roles.wait_for_successor(master)
+            self._takeovers.update()
         return fault
 
     @_through_the_lab
@@ -228,9 +238,8 @@ class Faults:
     def crash(self, node: NodeRef | None = None) -> Fault:
         """Kill a node, and restart it when the fault ends. Without persistence, it returns empty.
 
-        If it stays down for a second or two, Sentinel or the cluster replaces it. A master that
-        returns empty before that wipes its replicas, as it does in production. After `lab.kill`, a
-        node stays down until you restart it.
+        A master that returns empty before it is replaced wipes its replicas, as it does in
+        production. After `lab.kill`, a node stays down until you restart it.
         """
         name = self._node(node)
         return self._begin("faults.crash", name, partial(self._lab.kill, name))
@@ -307,8 +316,7 @@ class Faults:
     def freeze(self, node: NodeRef | None = None) -> Fault:
         """Suspend a node. Its connections stay open, and it answers them when the fault ends.
 
-        If it stays frozen for a second or two, Sentinel or the cluster replaces it. After
-        `lab.pause`, a node stays suspended until you resume it.
+        After `lab.pause`, a node stays suspended until you resume it.
 
         Raises:
             RuntimeError: The node is dead.
@@ -355,6 +363,8 @@ class Faults:
         def cut() -> None:
             for other in others:
                 self._lab.cut(host, other)
+            if side == "master":
+                self._takeovers.force(host)
 
         return self._begin("faults.partition", host, cut, scope)
 
@@ -452,8 +462,8 @@ class Faults:
     def full_disk(self, node: NodeRef | None = None) -> Fault:
         """Fill a server's disk, and let a snapshot fail, so that writes get `MISCONF`.
 
-        So does `PING`, which is why Sentinel replaces such a master after a second or two. A
-        replica crashes at its next write, as in Redis 7.
+        So does `PING`, which is why Sentinel takes such a master for dead. A replica crashes at
+        its next write, as in Redis 7.
 
         Raises:
             RuntimeError: The server writes no files, so it wouldn't notice.
@@ -612,7 +622,7 @@ class Faults:
     ) -> Fault:
         """Start a fault that lasts. If it's already active, the two share their undo."""
         fault = Fault()
-        with self._entering(name, node, fault, scope) as entry:
+        with self._entering(name, node, fault, scope, lasts=True) as entry:
             twin = self._ledger.twin_of(entry) if is_shared else None
             entry.undo = twin.undo if twin and twin.undo else start()
         fault.number = entry.number
@@ -633,7 +643,7 @@ class Faults:
 
     @contextmanager
     def _entering(
-        self, name: str, node: str, fault: Fault, scope: Scope | None = None
+        self, name: str, node: str, fault: Fault, scope: Scope | None = None, *, lasts: bool = False
     ) -> Iterator[Entry]:
         """Add a fault to the ledger. By default it counts at its node, or else at all servers."""
         self._roles.end_tilt(only_accidental=True)
@@ -642,9 +652,12 @@ class Faults:
             [node] if node else self._roles.servers(), replicas=self._heirs(node)
         )
         injection = self._injector.injection(name, node, scope)
+        injection.lasts = lasts
         fault._record = self._injector, injection
         with self._ledger.beginning(name, node) as entry:
             try:
+                if node:
+                    self._takeovers.update()
                 yield entry
             except BaseException:
                 self._end(entry.number)
@@ -670,12 +683,13 @@ class Faults:
         if entry.injection is not None:
             self._injector.finish(entry.injection)
         self._injector.release(number)
-        if entry.undo is None or any(each.undo is entry.undo for each in entries.values()):
-            return
-        if entry.undo.end() is False:
-            entries[number] = entry
-        elif event := FAULT_TYPES[entry.name].event:
-            self._lab.journal.event(entry.node, REPAIR_EVENT, event)
+        if entry.undo and not any(each.undo is entry.undo for each in entries.values()):
+            if entry.undo.end() is False:
+                entries[number] = entry
+            elif event := FAULT_TYPES[entry.name].event:
+                self._lab.journal.event(entry.node, REPAIR_EVENT, event)
+        if entry.node:
+            self._takeovers.update()
 
     def _heirs(self, node: str) -> list[str]:
         """Return where a node's clients may go next. In a proxy's lab, the proxy goes there."""

@@ -10,9 +10,19 @@ from itertools import permutations, product
 from typing import TYPE_CHECKING, Any, cast
 from weakref import proxy
 
-from redislab.labs.core.faults.counts import URL, FaultCounts, Scope, count, has_met_effects, is_met
+from redislab.labs.core.faults.counts import (
+    URL,
+    FaultCounts,
+    Progress,
+    Scope,
+    count,
+    has_changed_data,
+    has_met_effects,
+    is_met,
+)
 from redislab.labs.core.faults.ledger import Injection, Ledger
 from redislab.labs.core.faults.table import FAULT_TYPES
+from redislab.labs.core.faults.takeovers import Takeovers
 from redislab.labs.core.network import Side, host_names, partition_sides
 from redislab.worlds.base import CLIENT, WorldError, check_seconds, directions
 
@@ -37,6 +47,7 @@ class FaultInjector:
 
     Attributes:
         ledger: The active faults, whether the lab's own methods or `lab.faults` injected them.
+        takeovers: What keeps a replica from ending a test's outage.
         endpoint: The URL in front of the lab, if it has one.
         watched_from: The `traffic` when the current test began, or None outside a test.
     """
@@ -45,6 +56,7 @@ class FaultInjector:
         self._lab: Lab = proxy(lab)
         self._recorder, self._changes, self._roles = recorder, changes, roles
         self.ledger = Ledger()
+        self.takeovers = Takeovers(roles, self.ledger)
         self.endpoint: Endpoint | None = None
         self.watched_from: int | None = None
         self._unreachable: set[str] = set()  # the nodes that drop the client's handshakes
@@ -55,6 +67,8 @@ class FaultInjector:
         if row.target == "host" and self._lab.backend.name != "sim":
             raise WorldError(f"the world {self._lab.world!r} cannot set a clock: use world='sim'")
         injection = self.injection(fault)
+        at_node = [x.injection for x in ledger.entries.values() if hosts == (x.node,)]
+        self._note_progress(*at_node)  # a dead or frozen master can't be asked
         with self._recorder.fault(fault, *hosts, **arguments):
             if fault == "heal" and ledger.cuts():
                 self._settle_endpoint()
@@ -62,6 +76,7 @@ class FaultInjector:
             method = getattr(self._lab.backend, fault)
             method(*hosts, **self._total(hosts, arguments) if is_shared else arguments)
             self._track(fault, hosts, arguments)
+        self._note_progress(*at_node)  # and one that has restarted counts anew
         self._update_handshakes()
         if ledger.is_inside_fault:
             return
@@ -125,12 +140,15 @@ class FaultInjector:
         if scope is not None:
             self._meter.is_on = True
             began.began = self._meter.read()
+            if scope.is_at_replication:
+                began.progress = self._roles.progress(node) or Progress(0, 0, 0)
         return began
 
     def finish(self, fault: Injection) -> None:
         """Stop counting for a fault."""
         if fault.ended is None:
             self.settle()
+            self._note_progress(fault)
             fault.ended = self._meter.read()
 
     def settle(self) -> None:
@@ -163,11 +181,14 @@ class FaultInjector:
     def was_met(self, fault: Injection) -> bool:
         """Return whether a client has met a fault. To lose an idle connection isn't enough."""
         row, scope = FAULT_TYPES[fault.name], fault.scope or Scope(())
-        during, since = self.seen_during(fault), self._meter.read() - fault.began
-        return not fault.is_void and (
-            is_met(during, scope, self.counts(fault), row.evidence)
-            or has_met_effects(row, scope, during, since, was_in_use=fault.was_in_use)
-        )
+        self._note_progress(fault)
+        if fault.is_void or fault.progress is not None:
+            return False
+        during = self.seen_during(fault)
+        if is_met(during, scope, self.counts(fault), row.evidence):
+            return True
+        since = during if fault.lasts else self._meter.read() - fault.began
+        return has_met_effects(row, scope, during, since, was_in_use=fault.was_in_use)
 
     def serve_at(self, endpoint: Endpoint) -> None:
         """Take note of the URL in front of the lab."""
@@ -198,6 +219,15 @@ class FaultInjector:
             return set()
         seen = cast("RealWorld", self._lab.backend).addresses_seen_by(node, self.endpoint.sources())
         return {f"{host}:{port}" for host, port in seen}
+
+    def _note_progress(self, *faults: Injection | None) -> None:
+        """Check whether data has changed behind these partitions, which then stop waiting."""
+        for fault in faults:
+            if fault is None or fault.progress is None or fault.ended is not None:
+                continue
+            with suppress(ReferenceError):  # a fault's counts outlive its lab
+                if not self._lab.closed and (now := self._roles.progress(fault.node)):
+                    fault.progress = None if has_changed_data(fault.progress, now) else now
 
     def _is_running_node(self, host: str) -> bool:
         return host in self._lab.nodes and self._roles.is_running(host)

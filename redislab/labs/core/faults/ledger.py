@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
 if TYPE_CHECKING:
-    from redislab.labs.core.faults.counts import Scope
+    from redislab.labs.core.faults.counts import Progress, Scope
     from redislab.worlds.meter import Item
 
 EffectKind = Literal["cut", "delay", "pause", "down", "drift"]
@@ -90,6 +90,8 @@ class Injection:
         was_in_use: Whether a client had used the lab before, since a test began to watch it.
         is_void: Whether it had nothing to act on, so that no client can meet it.
         is_checked: Whether the test has read its counts, or got an error because nobody met it.
+        lasts: Whether it has an end of its own, after which nobody can meet it.
+        progress: The master's last known progress, while a partition waits for its data to change.
     """
 
     name: str
@@ -104,6 +106,8 @@ class Injection:
     is_void: bool = False
     is_checked: bool = False
     waiting: Counter[Item] = field(default_factory=Counter, repr=False)
+    lasts: bool = False
+    progress: Progress | None = field(default=None, repr=False)
 
 
 class Ledger:

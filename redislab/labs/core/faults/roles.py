@@ -15,6 +15,7 @@ import redis
 from redislab.worlds.base import OBSERVER, NodeHandle
 
 if TYPE_CHECKING:
+    from redislab.labs.core.faults.counts import Progress
     from redislab.labs.lab import Lab
     from redislab.labs.sentinel.containers import Orchestrator
 
@@ -24,6 +25,8 @@ Condition = Callable[[], bool]
 _TIMEOUT_SECONDS = {"sim": 120.0, "live": 60.0, "redis": 60.0}
 _POLL_SECONDS = {"sim": 0.1, "live": 0.02, "redis": 0.02}
 FAST_POLL_SECONDS = 0.02
+RETURN_SECONDS = 5.0
+"""How long the other nodes may take to notice that a master is back."""
 # A replica that is further behind than this was held back by the test.
 _CATCH_UP_SECONDS = 2.0
 
@@ -120,12 +123,19 @@ class Roles[LabT: Lab]:
     def replace(self, master: str, *, wait: bool) -> None:
         """Have a replica take over from a dead master, and optionally wait until it has."""
 
+    def hold_takeover(self, master: str) -> Callable[[], None] | None:
+        """Keep a master's replicas from taking over by themselves, and return what ends that.
+
+        Return None if they never do, or if the timeout has been set since the lab started.
+        """
+        return None
+
     def force_failover(self, master: str) -> None:
-        """Have a Sentinel begin a failover, although the master may be running."""
+        """Begin a failover, whatever the timers say, and although the master may be running."""
         raise NotImplementedError
 
     def wait_for_successor(self, master: str) -> None:
-        """Wait until the Sentinels send clients to another master."""
+        """Wait until clients are sent to another master."""
         raise NotImplementedError
 
     def end_tilt(self, *, only_accidental: bool = False) -> None:
@@ -217,14 +227,20 @@ class Roles[LabT: Lab]:
         except redis.ConnectionError:  # the connection may predate a restart
             return client.execute_command(*words)
 
-    def patient_client(self, node: str) -> redis.Redis:
+    def patient_client(self, node: str, database: int = 0) -> redis.Redis:
         """Return a new client for commands that take long, or whose replies are binary."""
         password, timeout = self.lab._password_of(node), self.timeout
-        return self.lab.backend.client(node, OBSERVER, password=password, socket_timeout=timeout)
+        return self.lab.backend.client(
+            node, OBSERVER, db=database, password=password, socket_timeout=timeout
+        )
 
     def info(self, node: str) -> Mapping[str, Any]:
         """Return a node's INFO fields, or nothing if it doesn't answer."""
         return self.lab._observer.info(node) or {}
+
+    def progress(self, server: str) -> Progress | None:
+        """Return how much a server has written, if it answers. This never changes a replay."""
+        return self.lab._observer.progress(server)
 
     def setting(self, node: str, name: str) -> str:
         """Return the current value of a server's directive."""

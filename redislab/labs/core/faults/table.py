@@ -41,6 +41,7 @@ class FaultType:
         fields: The field of a scenario's action that stores each argument. Other arguments go into
             the action's options.
         is_repair: Whether it injects nothing.
+        is_outage: Whether it lasts, and can make a master look dead to Sentinel or to a cluster.
         needs_sim: Whether only a simulation can do it.
         needs_url: Whether it acts at a deployment's URL, so that a scenario can't hold it.
         arguments: Its arguments on the control port, with the optional ones in brackets.
@@ -63,6 +64,7 @@ class FaultType:
     target: Literal["node", "host", "link", "lab"]
     fields: Mapping[str, str] = field(default_factory=dict)
     is_repair: bool = False
+    is_outage: bool = False
     needs_sim: bool = False
     needs_url: bool = False
     arguments: str = ""
@@ -170,6 +172,7 @@ FAULT_TYPES = {
         FaultType(
             "faults.crash",
             "node",
+            is_outage=True,
             arguments="[node]",
             summary="kill a node",
             evidence=_DOWN,
@@ -179,6 +182,7 @@ FAULT_TYPES = {
         FaultType(
             "faults.freeze",
             "node",
+            is_outage=True,
             arguments="[node]",
             summary="suspend a node; its connections stay open",
             evidence=_SILENT,
@@ -222,6 +226,7 @@ FAULT_TYPES = {
         FaultType(
             "faults.full_disk",
             "node",
+            is_outage=True,
             arguments="[node]",
             summary="fill a server's disk; writes get MISCONF",
             evidence=("refused",),
@@ -243,6 +248,7 @@ FAULT_TYPES = {
         FaultType(
             "faults.slow_restart",
             "node",
+            is_outage=True,
             arguments="[node]",
             summary="restart a server, which answers LOADING",
             evidence=("refused", *_DOWN),

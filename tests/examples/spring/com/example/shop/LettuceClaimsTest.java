@@ -97,7 +97,7 @@ class LettuceClaimsTest {
           var fixed = Shop.start("sentinel")) {
         stuck.awaitWrite();
         fixed.awaitWrite();
-        Lab.send("FREEZE");
+        Lab.replaceMaster("FREEZE");
         fixed.awaitWrite();
         for (int attempt = 0; attempt < 3; attempt++) {
           assertThat(stuck.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500");

@@ -29,6 +29,7 @@ class ClusterTest {
       Lab.send("FREEZE");
       assertThat(fixed.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500"); // the key is on that master
       assertThat(Lab.wasMet("freeze")).isTrue();
+      Lab.send("PARTITION master"); // a replica takes over
       fixed.awaitWrite();
       for (int attempt = 0; attempt < 3; attempt++) {
         assertThat(stale.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500");

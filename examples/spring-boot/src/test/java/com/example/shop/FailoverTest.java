@@ -31,6 +31,7 @@ class FailoverTest {
     patiently.until(() -> products.countView(name) > 0);
     Lab.send("FREEZE");
     assertThatThrownBy(() -> products.countView(name)); // or the fault has missed the key
+    Lab.send("PARTITION master"); // a replica takes over, and the old master still hangs
     patiently.until(() -> products.countView(name) > 0);
   }
 }

@@ -41,10 +41,11 @@ final class Lab {
     }
   }
 
-  /** Sends a fault such as FREEZE, and waits until another node is the master. */
+  /** Sends a fault such as FREEZE, cuts that master off, and waits for its successor. */
   static void replaceMaster(String fault) {
     List<String> before = masters();
     send(fault);
+    send("PARTITION master");
     await().atMost(Duration.ofMinutes(1)).until(() -> !masters().equals(before));
   }
 

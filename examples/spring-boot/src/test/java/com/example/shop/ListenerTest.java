@@ -26,7 +26,7 @@ class ListenerTest {
       try {
         assertThatThrownBy(() -> redis.opsForList().leftPop("jobs", Duration.ofSeconds(3)))
             .isInstanceOf(QueryTimeoutException.class);
-        Lab.send("FREEZE");
+        Lab.replaceMaster("FREEZE");
         shop.awaitWrite();
         redis.opsForStream().add("orders", Map.of("name", "apple"));
         patiently().until(() -> received.contains("order"));

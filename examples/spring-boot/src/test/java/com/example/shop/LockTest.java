@@ -65,7 +65,7 @@ class LockTest {
     RLock alice = worker(ttl).getLock("job");
     RLock bob = worker(DEFAULT_TTL).getLock("job");
     alice.lock();
-    Lab.send("CRASH"); // kills the master
+    Lab.send("FAILOVER NOWAIT"); // kills the master, and leaves the rest to Sentinel
     patiently().until(bob::tryLock);
     assertThatThrownBy(alice::unlock).isInstanceOf(IllegalMonitorStateException.class);
   }
