@@ -51,8 +51,6 @@ ROW_NAMES = {
     "30 idle nodes in sim": "An idle 30-node cluster",
     "a reset after a test without faults, live": "Reset without faults, `live`",
     "a reset after a test without faults, redis": "Reset without faults, `redis`",
-    "looking for fixtures' keys / not looking, live": "Cost of keeping no keys, `live`",
-    "looking for fixtures' keys / not looking, redis": "Cost of keeping no keys, `redis`",
     "a clean lab, live": "Reset after a failover, `live`",
     "a clean lab, redis": "Reset after a failover, `redis`",
     "failover() and the next write, live": "Failover and next write, `live`",

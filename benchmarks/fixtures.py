@@ -83,13 +83,14 @@ TESTS_PER_CLASS = 5
 CONFTEST = """
 import json
 
-seconds = {"setup": [], "call": [], "teardown": [], "failover": []}
+seconds = {"setup": [], "teardown": [], "failover": []}
 
 
 def pytest_runtest_logreport(report):
-    seconds[report.when].append(report.duration)
     if report.when == "call":
         seconds["failover"].append(dict(report.user_properties).get("failover"))
+    else:
+        seconds[report.when].append(report.duration)
 
 
 def pytest_sessionfinish():
@@ -120,13 +121,12 @@ def kept_keys_row(world: str, plan: Plan) -> Row:
     """Compare classes whose fixture writes no key, with and without the search for such keys."""
     tests = TESTS_IN_CLASSES.format(tests=TESTS_PER_CLASS, classes=CLASSES_PER_ROUND * plan.rounds)
     seconds = run_tests(world, tests)
-    each_test = map(sum, zip(seconds["setup"], seconds["call"], seconds["teardown"], strict=True))
+    # Without the tests themselves, in which the module is switched on and off.
+    each_test = map(sum, zip(seconds["setup"], seconds["teardown"], strict=True))
     each_class = list(map(sum, batched(each_test, TESTS_PER_CLASS, strict=True)))
     on, off = median(each_class[::2]), median(each_class[1::2])
-    detail = (
-        f"{1000 * on:.1f} ms against {1000 * off:.1f} ms for a class of {TESTS_PER_CLASS} tests"
-    )
-    what = f"looking for fixtures' keys / not looking, {world}"
+    detail = f"{1000 * on:.1f} ms against {1000 * off:.1f} ms to set up {TESTS_PER_CLASS} tests"
+    what = f"Looking for fixtures' keys against not looking, `{world}`"
     return Row(what, on / off, KEPT_KEYS_RATIO_MAX, "at most", "x", detail)
 
 
