@@ -1,8 +1,8 @@
 """Keep the process from every address that a variable of `--redislab-env` has had, but the lab's.
 
 Python's audit events show each change to a variable and each connection before it happens, in any
-thread. They don't show uvloop's connections or a child process's. So outside a test and its own
-fixtures, the change itself is refused.
+thread. They don't show uvloop's connections or a child process's. So the change itself is refused
+too, unless it is a test's own monkeypatch.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class Guard:
                 self.real[each] = f"{name} had that address before the run"
 
     def start(self) -> None:
-        """Guard every thread."""
+        """Lead the variables to the lab, and guard every thread."""
         os.environ.update(self.values)
         self._threads = None
         _guards().add(self)
@@ -89,17 +89,14 @@ class Guard:
 
     def _check_change(self, name: str, value: str = "") -> None:
         caller = next((each for each in _callers() if each not in {"os", "collections.abc"}), "")
-        addresses = self._elsewhere(name, value)
-        for each in addresses:
-            if caller not in _PATCHERS:
-                self.real.setdefault(each, f"{name} was set to that address during the run")
-            elif self.lent.get(each) is None:
-                self.lent[each] = self.borrower
+        addresses = [each for each in self._elsewhere(name, value) if not self.lent.get(each)]
+        if addresses and (self.borrower is None or caller not in _PATCHERS):
+            self.real |= dict.fromkeys(addresses, f"{name} was about to get that address")
+            self._refuse(f"a change that would lead {name} to {addresses[0]}")
+        self.lent |= dict.fromkeys(addresses, self.borrower)
         # `patch.dict` deletes every variable for a moment when it ends.
-        is_deleted = self.values[name] and not value and caller != "unittest.mock"
-        if self.borrower is None and (addresses or is_deleted):
-            target = addresses[0] if addresses else "the application's default server"
-            self._refuse(f"a change that would lead {name} to {target}")
+        if self.borrower is None and self.values[name] and not value and caller != "unittest.mock":
+            self._refuse(f"a change that would lead {name} to the application's default server")
 
     def _check_connection(self, target: Address) -> None:
         cause = self._cause(target)
@@ -151,7 +148,7 @@ def _callers() -> list[str]:
 
 def _is_client() -> bool:
     """Return whether a Redis client is connecting, and not for the lab itself."""
-    packages = [name.partition(".")[0] for name in _callers()]
-    packages = [each for each in packages if each not in sys.stdlib_module_names]
+    roots = (name.partition(".")[0] for name in _callers())
+    packages = [each for each in roots if each not in sys.stdlib_module_names]
     user = next((each for each in packages if each not in _CLIENTS), "")
     return bool(packages) and packages[0] in _CLIENTS and user != "redislab"

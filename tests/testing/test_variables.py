@@ -83,9 +83,8 @@ def test_nothing_else_runs_with_a_changed_variable(run, project, deployments, pl
     output = result.stdout.str() + result.stderr.str()
     ran = [line.split()[1:] for line in result.outlines if line.startswith("RAN ")]
     assert ran == [[name, deployments[0].url] for name in expected]
-    is_refused = "second" not in expected
-    assert (result.ret != 0) == is_refused
-    assert ("a change that would lead MY_URL to usual.invalid:6379" in output) == is_refused
+    assert result.ret != 0
+    assert "a change that would lead MY_URL to usual.invalid:6379" in output
     assert "secret" not in output.replace(CHANGE, "")
 
 
@@ -250,6 +249,7 @@ import os, redis
 cache = redis.from_url(os.environ.get("MY_URL") or {default!r})
 """
 RELOAD = "importlib.reload(shop)"
+ENDED = "the monkeypatch that set that address has ended"
 
 
 @pytest.mark.redis
@@ -257,11 +257,12 @@ RELOAD = "importlib.reload(shop)"
     ("first", "expected", "cause"),
     [
         # An application factory that calls `load_dotenv(override=True)`.
-        (f"os.environ['MY_URL'] = URL; {RELOAD}; shop.cache.flushall()", 2, "MY_URL was set to"),
-        (f"patch.setenv('MY_URL', URL); {RELOAD}", 1, "the monkeypatch that set that address has"),
+        (f"os.environ['MY_URL'] = URL; {RELOAD}; shop.cache.flushall()", 1, "lead MY_URL to"),
+        ("with suppress(Exception): os.environ['MY_URL'] = URL\n    flush()", 1, "about to get"),
+        (f"patch.setenv('MY_URL', URL); {RELOAD}", 1, ENDED),
         (f"patch.delenv('MY_URL'); {RELOAD}", 1, "a module was imported while MY_URL was unset"),
-        ("patch.delenv('MY_URL'); redis.from_url(URL).flushall()", 1, "MY_URL is unset"),
-        ("os.environ['MY_PORT'] = URL.split(':')[2]; redis.from_url(URL).ping()", 1, "MY_PORT was"),
+        ("patch.delenv('MY_URL'); flush()", 1, "MY_URL is unset"),
+        ("patch.setenv('MY_PORT', URL.split(':')[2]); shop.cache = redis.from_url(URL)", 1, ENDED),
         (f"patch.setenv('MY_URL', URL); {RELOAD}; patch.undo(); {RELOAD}", 0, ""),
         (f"patch.delenv('MY_URL'); {RELOAD}; patch.undo(); {RELOAD}", 0, ""),
     ],
@@ -271,11 +272,15 @@ def test_no_test_reaches_an_address_that_an_application_has_kept(
 ):
     project.makepyfile(shop=SHOP.format(default=real.url))
     source = f"""
-        import importlib, os, redis, shop
-        URL = {real.url!r}
-        def test_first(monkeypatch): patch = monkeypatch; {first}
-        def test_next(): shop.cache.flushall()
-    """
+import importlib, os, redis, shop
+from contextlib import suppress
+URL = {real.url!r}
+def flush(): redis.from_url(URL).flushall()
+def test_first(monkeypatch):
+    patch = monkeypatch
+    {first}
+def test_next(): shop.cache.flushall()
+"""
     result = run(source, f"{OPTIONS} --redislab-env=MY_PORT=port")
     assert real.connections() == 0
     result.assert_outcomes(failed=expected, passed=2 - expected)
@@ -285,7 +290,15 @@ def test_no_test_reaches_an_address_that_an_application_has_kept(
 
 
 @pytest.mark.redis
-def test_a_test_may_connect_to_what_it_has_patched_in_and_to_other_services(run, real):
+def test_a_test_may_connect_to_what_it_has_patched_in_and_to_other_services(run, project, real):
+    project.makeconftest("""
+        import os, pytest
+        from unittest import mock
+
+        @pytest.fixture
+        def tidy():
+            with mock.patch.dict(os.environ, OTHER="1"): pass  # sets every variable again
+    """)
     source = f"""
         import os, socket, pytest, redis
         from unittest import mock
@@ -307,7 +320,7 @@ def test_a_test_may_connect_to_what_it_has_patched_in_and_to_other_services(run,
             socket.create_connection(("127.0.0.1", {real.port})).close()
 
         def test_patched(monkeypatch): monkeypatch.setenv("MY_URL", {real.url!r}); ping()
-        def test_fixture(own): ping()
+        def test_fixture(own, tidy): ping()
 
         @mock.patch.dict(os.environ, MY_URL={real.url!r})
         def test_decorated(): ping()
