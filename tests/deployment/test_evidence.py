@@ -7,6 +7,7 @@ import pytest
 import redis
 
 from redislab import ClusterLab, ReplicationLab, SentinelLab
+from redislab.deployment import Deployment
 from redislab.deployment.evidence import Evidence
 from redislab.labs.core.faults.counts import Scope, has_met_effects
 from redislab.labs.core.faults.faults import SIDES
@@ -84,6 +85,17 @@ def test_requests_before_and_after_a_block_do_not_meet_it(row, world):
             write(lab.client())
             is_block = f"`with {row.method}(" in GUIDE
             assert (bool(fault.number), fault.was_met) == (is_block, not is_block)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("row", [x for x in COMMAND_FAULTS if x.needs_url], ids=lambda x: x.method)
+def test_requests_before_and_after_a_block_at_the_url_do_not_meet_it(row):
+    with Deployment("single") as deployment, redis.from_url(deployment.url) as client:
+        write(client)
+        with pytest.raises(AssertionError), begin(deployment, row) as fault:
+            pass
+        write(client)
+        assert not fault.was_met
 
 
 WRITES = {
