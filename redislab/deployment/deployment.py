@@ -99,6 +99,7 @@ class Deployment:
         lab: The current lab, which `reset` may replace.
         faults: The faults for that lab.
         endpoint: What listens at the URL.
+        kept_keys: The keys of pytest's wider fixtures, which `reset` puts back.
 
     Raises:
         OSError: The port is in use.
@@ -134,7 +135,7 @@ class Deployment:
         self._is_closed = self._is_serving = False
         self._replacing = RLock()  # a new connection waits for the next lab
         self._reader_turns = count()
-        self.kept_keys = KeptKeys()  # those of pytest's wider fixtures
+        self.kept_keys = KeptKeys()
         with ExitStack() as resources:
             self._tls, self._ca_file = None, ""
             if tls:

@@ -129,7 +129,9 @@ class Lab(ABC):
         self._observer = self._observer_class(self)
         self._recorder = Recorder(self)
         self._changes = Changes(self)
-        self._injector = FaultInjector(self, self._recorder, self._changes, self.roles)
+        self._injector = FaultInjector(
+            self, self._recorder, self._changes, self.roles, self._observer
+        )
         self._adopted: list[weakref.ref[Lab]] = []
         # Objects that other modules attach to the lab by key, to share its lifetime.
         self._attachments: dict[str, Any] = {}

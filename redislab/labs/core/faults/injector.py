@@ -29,6 +29,7 @@ from redislab.worlds.base import CLIENT, WorldError, check_seconds, directions
 if TYPE_CHECKING:
     from redislab.labs.core.changes import Changes
     from redislab.labs.core.faults.roles import Roles
+    from redislab.labs.core.observer import Observer
     from redislab.labs.lab import Lab
     from redislab.labs.scenarios.recorder import Recorder
     from redislab.worlds.meter import Item, Meter
@@ -44,6 +45,7 @@ class FaultInjector:
         recorder: Records each fault for a replay.
         changes: Knows the removed nodes, which the end of a fault must not restart.
         roles: Knows the Sentinels, and is notified of each restart.
+        observer: Knows whether a master's data has changed.
 
     Attributes:
         ledger: The active faults, whether the lab's own methods or `lab.faults` injected them.
@@ -52,9 +54,12 @@ class FaultInjector:
         watched_from: The `traffic` when the current test began, or None outside a test.
     """
 
-    def __init__(self, lab: Lab, recorder: Recorder, changes: Changes, roles: Roles[Lab]) -> None:
+    def __init__(
+        self, lab: Lab, recorder: Recorder, changes: Changes, roles: Roles[Lab], observer: Observer
+    ) -> None:
         self._lab: Lab = proxy(lab)
         self._recorder, self._changes, self._roles = recorder, changes, roles
+        self._observer = observer
         self.ledger = Ledger()
         self.takeovers = Takeovers(roles, self.ledger)
         self.endpoint: Endpoint | None = None
@@ -141,7 +146,7 @@ class FaultInjector:
             self._meter.is_on = True
             began.began = self._meter.read()
             if scope.is_at_replication:
-                began.progress = self._roles.progress(node) or Progress(0, 0, 0)
+                began.progress = self._observer.progress(node) or Progress(0, 0, 0)
         return began
 
     def finish(self, fault: Injection) -> None:
@@ -226,7 +231,7 @@ class FaultInjector:
             if fault is None or fault.progress is None or fault.ended is not None:
                 continue
             with suppress(ReferenceError):  # a fault's counts outlive its lab
-                if not self._lab.closed and (now := self._roles.progress(fault.node)):
+                if not self._lab.closed and (now := self._observer.progress(fault.node)):
                     fault.progress = None if has_changed_data(fault.progress, now) else now
 
     def _is_running_node(self, host: str) -> bool:

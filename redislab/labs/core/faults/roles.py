@@ -15,7 +15,6 @@ import redis
 from redislab.worlds.base import OBSERVER, NodeHandle
 
 if TYPE_CHECKING:
-    from redislab.labs.core.faults.counts import Progress
     from redislab.labs.lab import Lab
     from redislab.labs.sentinel.containers import Orchestrator
 
@@ -237,10 +236,6 @@ class Roles[LabT: Lab]:
     def info(self, node: str) -> Mapping[str, Any]:
         """Return a node's INFO fields, or nothing if it doesn't answer."""
         return self.lab._observer.info(node) or {}
-
-    def progress(self, server: str) -> Progress | None:
-        """Return how much a server has written, if it answers. This never changes a replay."""
-        return self.lab._observer.progress(server)
 
     def setting(self, node: str, name: str) -> str:
         """Return the current value of a server's directive."""
