@@ -159,9 +159,9 @@ def _substitute_placeholders(text: str, sheet: Sheet, question: str) -> str:
     return _VALUE_PLACEHOLDER.sub(substitute_value, text)
 
 
-def for_student(entry: CatalogEntry, sheet: Sheet) -> Notebook:
-    """Return a student's notebook, with their numbers and without solutions."""
-    notebook = _without_solutions(_personalize(entry, sheet))
+def for_student(entry: CatalogEntry, sheet: Sheet, template: Notebook | None = None) -> Notebook:
+    """Return a student's notebook, without solutions. A browser passes the source as `template`."""
+    notebook = _without_solutions(_personalize(entry, sheet, template=template))
     notebook = _with_own_cells(notebook, entry)
     if sheet.language != ENGLISH or isinstance(entry, OwnSheet):
         notebook["metadata"]["redislab"]["fingerprints"] = fingerprints(notebook)
@@ -327,9 +327,11 @@ def _collapse_blank_lines(text: str) -> str:
     return re.sub(r"\n{3,}", "\n\n", text.strip())
 
 
-def _personalize(entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only") -> Notebook:
+def _personalize(
+    entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only", template: Notebook | None = None
+) -> Notebook:
     """Return the source with one student's numbers, ID and seed, and without its comments."""
-    original = source(entry, sheet.edition, language=sheet.language)
+    original = dict(template or source(entry, sheet.edition, language=sheet.language))
     original["cells"] = [cell for cell in original["cells"] if not has_tag(cell, omit)]
     notebook = fill_in_values(original, sheet)
     for cell in notebook["cells"]:
