@@ -20,8 +20,6 @@ from datetime import UTC, datetime
 from pathlib import Path, PurePosixPath
 from typing import Any
 
-from filelock import FileLock, Timeout
-
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.course import privacy
 from redislab.sheets.roster.classlist import Student
@@ -56,6 +54,8 @@ class HandIns:
     @contextmanager
     def locked(self, on_wait: Callable[[], None]) -> Iterator[None]:
         """Create the folder, and make other runs wait."""
+        from filelock import FileLock, Timeout  # the browser lacks it
+
         privacy.require_ignored([self.root])
         privacy.make_private_folder(self.root)
         lock = FileLock(self.root / ".lock", mode=0o600)
