@@ -32,8 +32,8 @@ EDITIONS ?= en
 JOBS  ?= 4
 # Tests of all tiers together wait more than notebooks do: run three for every two notebooks.
 TEST_JOBS ?= $(shell expr $(JOBS) \* 3 / 2)
-# The integration tier alone waits for most of its time.
-REAL_JOBS ?= $(shell expr $(TEST_JOBS) \* 3 / 2)
+# The integration tier alone waits a little more. With more workers, its real-time tests starve.
+REAL_JOBS ?= $(shell expr $(TEST_JOBS) + 1)
 # Deterministic tests keep a core busy each, and browsers nearly so.
 UNIT_JOBS ?= $(shell expr \( $(JOBS) + 1 \) / 2)
 BROWSER_JOBS ?= $(shell expr $(UNIT_JOBS) \* 3 / 2)

@@ -73,7 +73,7 @@ def takers_of_labs():
 def run(application_or_view):
     app = getattr(application_or_view, "app", application_or_view)
     with app:
-        assert app.run(0.05).requests
+        until(lambda: app.run(0.05).requests, "no request has finished")
         if app is not application_or_view:
             press_all(application_or_view)
 

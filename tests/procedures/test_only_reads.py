@@ -131,6 +131,7 @@ def acl_rules(commands):
 
 
 @pytest.mark.integration
+@pytest.mark.timeout(600)
 @on_every_server()
 def test_every_check_works_as_a_user_that_may_only_read(advice_server):
     working = set()

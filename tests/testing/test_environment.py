@@ -64,7 +64,7 @@ def run(folder, library, place, *arguments, prefix=()):
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-        timeout=20 * TIMEOUT_SCALE,
+        timeout=60 * TIMEOUT_SCALE,
         check=False,
     )
 

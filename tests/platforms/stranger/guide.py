@@ -14,7 +14,7 @@ from waiting import until
 from redislab.labs.core.faults.table import FAULT_TYPES
 
 GUIDE = Path("test-your-application.md").read_text(encoding="utf-8")
-TABLE = GUIDE.partition("## The faults")[2].partition("\n\nSentinel")[0]
+TABLE = GUIDE.partition("## The faults")[2].partition("\n\nDuring `crash()`")[0]
 FAULTS = dict.fromkeys(re.findall(r'`(?:with )?(?:redis_faults\.)?(\w+\("?[\w.-]*"?\))', TABLE))
 assert len(FAULTS) >= TABLE.count("\n| `") > 0
 
