@@ -48,6 +48,16 @@ def unpack(name):
             Path(each.name).write_bytes(archive.extractfile(each).read())
 
 
+def test_folder_of_hand_ins_gives_the_grades_that_it_gave(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    unpack("course-3.tar.xz")
+    options = "--sheet 5 --students class.csv --out grades.csv --gradebook import.csv"
+    assert main(["sheets", "grade", *options.split()]) == 0
+    lines = Path("import.csv").read_text(encoding="utf-8-sig").splitlines()
+    assert lines[1:] == ["4711,王芳,15", "4712,李明,9"]
+    assert "unassigned/scan-e23884.pdf was not matched" in capsys.readouterr().out
+
+
 def test_store_is_converted_once_and_stays_untouched(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     unpack("course-2.tar.xz")

@@ -149,6 +149,15 @@ cases(
   },
 );
 
+test("a file of format 2 loads whole", async () => {
+  const content = read("tests/stored/files/progress-2.json");
+  await open();
+  assert.equal(await loadFile(content), ADDED);
+  const work = JSON.parse(content);
+  assert.deepEqual(JSON.parse(await saveFile()), work);
+  assert.deepEqual(Object.keys(work.games), ["readonly"]);
+});
+
 /** @type {(fields: object) => string} */
 const changed = (fields) => JSON.stringify({ ...JSON.parse(SAVED), ...fields });
 cases(
