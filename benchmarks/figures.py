@@ -173,14 +173,24 @@ def _render_headline_table(reports: Sequence[Report], *, in_chinese: bool) -> st
     if not lines:
         return ""
     table = _table(HEADLINE_HEADERS[in_chinese], lines)
-    hardware = ", or on ".join(
-        dict.fromkeys(
-            report["hardware"]
-            for report in reports
-            if any(row["what"] in HEADLINES for row in report.get("rows", ()))
-        )
-    )
-    return f"{table}\n\nMeasured on {hardware}." if hardware and not in_chinese else table
+    return table if in_chinese else "\n\n".join(filter(None, [table, _headline_setups(reports)]))
+
+
+def _headline_setups(reports: Sequence[Report]) -> str:
+    """Say where the times were measured, and where Redis's own tests ran."""
+    timed, tested = {}, {}
+    for report in reports:
+        if any(row["what"] in HEADLINES for row in report.get("rows", ())):
+            timed[report["hardware"]] = None
+        if report.get("suites"):
+            python = f"CPython {report['versions']['CPython']}"
+            tested[f"{report['date']}, with {python} on {report['hardware']}"] = None
+    sentences = []
+    if timed:
+        sentences.append(f"The times are from {', or '.join(timed)}.")
+    if tested:
+        sentences.append(f"Redis's tests ran on {', and on '.join(tested)}.")
+    return " ".join(sentences)
 
 
 def _render_benchmark_tables(reports: Sequence[Report], groups: Sequence[str]) -> str:

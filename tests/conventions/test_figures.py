@@ -92,6 +92,9 @@ def test_the_readme_names_only_the_hardware_behind_its_own_rows():
     readme = figures.render(text_of("README.md"), [shown, other])
     assert readme.count(RUN["hardware"]) == 1
     assert "another machine" not in readme
+    suites = RUN | {"hardware": "a third machine", "suites": {"unit": {"files": 1, "results": []}}}
+    readme = figures.render(text_of("README.md"), [shown, suites])
+    assert "Redis's tests ran on 2026-01-02, with CPython 3.11 on a third machine." in readme
 
 
 @pytest.mark.integration
