@@ -1,5 +1,6 @@
 """Format a cell's exception for the reader, and detect errors caused by browser limitations."""
 
+import linecache
 import re
 import traceback
 from collections.abc import Iterator
@@ -16,6 +17,7 @@ TRACEBACK_FRAMES_MAX = 20
 _UNAVAILABLE = re.compile(r"can't start new thread|emscripten does not support processes")
 # A word and its arguments. After an operator or a bracket, as in `keys = [`, the word is a name.
 _COMMAND_LINE = re.compile(r"(?:redis-cli +)?(?P<line>(?P<name>\w+)(?: +(?!\*=)[\w\"'*{$].*)?)")
+_CHECKER_CALL = re.compile(r"^check_\w+\(", re.MULTILINE)  # with which every answer ends
 
 
 class NeedsMachineError(Exception):
@@ -63,6 +65,10 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
         lines.append(tr("raised by {function}()", function=frames[-1].name))
     elif isinstance(failure, NameError) and frames and frames[-1].line == failure.name:
         lines += _redis_command_advice(failure.name or "").splitlines()  # such as PING
+    if isinstance(failure, NameError) and _CHECKER_CALL.search("".join(linecache.getlines(file))):
+        from redislab.views.exercises import undefined_name_advice
+
+        lines += undefined_name_advice(str(failure)).splitlines()
     return {"title": f"{name}: {failure}".rstrip(": ")[:TITLE_LENGTH_MAX], "text": "\n".join(lines)}
 
 

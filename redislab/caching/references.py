@@ -70,6 +70,8 @@ class ReaderCode:
             if type(item) in _PLAIN_TYPES or id(item) in seen:
                 continue
             seen[id(item)] = item
+            if type(item) is FunctionType:  # a library's decorator may wrap the reader's function
+                pending.append(vars(item).get("__wrapped__"))
             if (contents := self._contents(item)) is not None:
                 pending += contents
             # A strategy from our own package has lines worth naming too.
@@ -132,7 +134,7 @@ class ReaderCode:
         module = sys.modules.get(item.__globals__.get("__name__", ""))
         if getattr(module, "__dict__", None) is not item.__globals__:  # as in a cell of the website
             self._note_namespace(item.__globals__)
-        codes = list(_nested_codes(item.__code__))
+        codes = list(nested_codes(item.__code__))
         self.codes.update(codes)
         names = dict.fromkeys(name for code in codes for name in code.co_names)
         return [
@@ -185,8 +187,9 @@ def _package_of(item: object) -> str:
     return str(module).partition(".")[0]
 
 
-def _nested_codes(code: CodeType) -> Iterator[CodeType]:
+def nested_codes(code: CodeType) -> Iterator[CodeType]:
+    """Yield a code object, and those of the functions and classes that it defines."""
     yield code
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _nested_codes(constant)
+            yield from nested_codes(constant)

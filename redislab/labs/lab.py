@@ -22,14 +22,15 @@ import redis
 import redis.asyncio
 
 from redislab.i18n import tr
+from redislab.i18n.names import unknown_name
 from redislab.labs.core import node_table, readiness, registry, timing
 from redislab.labs.core.arguments import (
     WorldName,
+    attribute_named,
     check_arguments,
     check_bytes,
     check_files,
     check_number,
-    did_you_mean_node,
 )
 from redislab.labs.core.changes import Changes
 from redislab.labs.core.events import EventTable
@@ -135,6 +136,7 @@ class Lab(ABC):
         self._adopted: list[weakref.ref[Lab]] = []
         # Objects that other modules attach to the lab by key, to share its lifetime.
         self._attachments: dict[str, Any] = {}
+        registry.note_created(self)
 
     # -- lifecycle -----------------------------------------------------------------------------
 
@@ -192,9 +194,8 @@ class Lab(ABC):
             raise TypeError(f"expected a single node name or handle, not {argument!r}")
         name = next(iter(self.nodes)) if node is None else str(node)
         if name not in self.nodes:
-            available = ", ".join(self.nodes)
             raise KeyError(
-                f"no node {name!r} in this lab; nodes: {available}{did_you_mean_node(self, name)}"
+                unknown_name("node", name, self.nodes, meant=attribute_named(self, name))
             )
         return self.nodes[name]
 

@@ -17,10 +17,11 @@ import functools
 import html
 import inspect
 import linecache
+import re
 import tokenize
 import traceback
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass
 from types import CodeType
 from typing import Literal
@@ -43,6 +44,8 @@ _BORDER_COLORS: dict[Outcome, str] = {
 _NOT_ANSWERED_MESSAGE = tr_noop("Replace each ... with your answer, and run the cell to check it.")
 _EMPTY_MESSAGE = tr_noop("Put your answer between the quotes, and run the cell to check it.")
 _ERROR_LENGTH_MAX = 300
+# Some checkers catch an error themselves, so all that is left of it is its text.
+_UNDEFINED_NAME = re.compile(r"name '(\w+)' is not defined")
 
 
 @dataclass(frozen=True)
@@ -84,7 +87,7 @@ def exercise[**Arguments](checker: Callable[Arguments, str]) -> Callable[Argumen
     The function calls `require` for each thing that can be wrong, and returns a sentence for a
     right answer. An exception becomes feedback too, so that an unsolved exercise doesn't stop a
     notebook. An answer is not checked while it is `...`, an empty string, or a function that
-    contains `...`.
+    contains `...`. If the checker starts a simulated lab, the answer runs on that lab's clock.
     """
 
     @functools.wraps(checker)
@@ -95,13 +98,36 @@ def exercise[**Arguments](checker: Callable[Arguments, str]) -> Callable[Argumen
         if any(_is_blank(answer) for answer in answers):
             return Feedback("not answered", tr(_NOT_ANSWERED_MESSAGE))
         try:
-            return Feedback("right", checker(*args, **kwargs))
-        except _WrongAnswerError as problem:
-            return Feedback("wrong", str(problem))
+            with _clock_for(answers):
+                return Feedback("right", checker(*args, **kwargs))
         except Exception as error:
-            return Feedback("wrong", _describe_error(error, answers))
+            is_verdict = isinstance(error, _WrongAnswerError)
+            problem = str(error) if is_verdict else _describe_error(error, answers)
+            advice = undefined_name_advice(problem) or join_sentences(
+                getattr(error, "__notes__", [])
+            )
+            return Feedback("wrong", join_sentences([problem, advice]))
 
     return check_answer
+
+
+def undefined_name_advice(error: str) -> str:
+    """Say why an answer may lack a name, or return "" if the text reports no `NameError`."""
+    if not (found := _UNDEFINED_NAME.search(error)):
+        return ""
+    return tr(
+        "If {name} comes from another answer or a solution, copy it into this cell, because the "
+        "website runs each answer without the others.",
+        name=found[1],
+    )
+
+
+def _clock_for(answers: tuple[object, ...]) -> AbstractContextManager[None]:
+    if not any(map(callable, answers)):
+        return nullcontext()
+    from redislab.views.answer_clock import on_trial_clock  # it loads the simulation
+
+    return on_trial_clock(answers)
 
 
 def _is_blank(answer: object) -> bool:
@@ -129,12 +155,17 @@ def _has_placeholder(code: CodeType) -> bool:
     return False
 
 
+def _code_of(answer: object) -> CodeType | None:
+    return getattr(inspect.unwrap(answer), "__code__", None) if callable(answer) else None
+
+
 def _describe_error(error: Exception, answers: tuple[object, ...]) -> str:
-    """Describe an exception, with the line of the reader's function that led to it, if any."""
+    """Describe an exception, with the innermost of the reader's lines that led to it, if any."""
     what = f"{type(error).__name__} ({str(error)[:_ERROR_LENGTH_MAX]})".removesuffix(" ()")
-    functions = {getattr(answer, "__code__", None) for answer in answers}
+    codes = [code for answer in answers if (code := _code_of(answer))]
     for frame, line in reversed(list(traceback.walk_tb(error.__traceback__))):
-        if frame.f_code in functions:
+        # The first function's cell has the reader's helpers too. Later ones may be the lesson's.
+        if frame.f_code in codes or (codes and frame.f_code.co_filename == codes[0].co_filename):
             source = linecache.getline(frame.f_code.co_filename, line).strip()
             message = (
                 tr_noop("{function}() raised {error} in line {line}: {source}")

@@ -8,7 +8,6 @@ import redis
 
 from redislab.experiments.overload import Outcome
 from redislab.lessons.caching import hot_keys, locks, sold_twice, stampede
-from redislab.lessons.caching.new_process import new_process
 
 RUN = Outcome(
     reads=1000,
@@ -185,12 +184,3 @@ def test_scan_figure_has_one_call_for_the_largest_count():
     figure = hot_keys.scan_figure(1)
     assert "a single call" in sentence(figure, 50_000)
     assert " calls" in sentence(figure, 500)
-
-
-def test_new_process_leaves_the_readers_cell_as_it_was():
-    names = {"__name__": "cell", "seen": ["old"]}
-    exec("def note(word):\n    seen.append(word)\n    return hash(word)", names)
-    with new_process(names["note"], salt=1):
-        assert names["note"]("new") != hash("new")
-    assert names["seen"] == ["old"]
-    assert names["note"]("new") == hash("new")

@@ -17,7 +17,7 @@ ADAPTER = ROOT / "redislab" / "redis_adapter.py"
 EXEMPT = {
     "redislab/redis_adapter.py",
     "redislab/engine/fake.py",  # its `_ids` and `_nodes` belong to fakeredis
-    "redislab/sheets/bridge/server_state.py",  # it copies a student's functions, not redis-py's
+    "redislab/caching/process_state.py",  # it copies a student's functions, not redis-py's
 }
 
 

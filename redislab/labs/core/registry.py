@@ -13,6 +13,7 @@ from contextvars import ContextVar
 from typing import Any
 
 _UNTRACKED: ContextVar[bool] = ContextVar("redislab_apart", default=False)
+_CREATED: ContextVar[list[weakref.ref[Any]]] = ContextVar("redislab_created")
 _labs_by_cell: dict[str, list[tuple[int, weakref.ref[Any]]]] = {}
 
 
@@ -48,6 +49,20 @@ def untracked() -> Iterator[None]:
         yield
     finally:
         _UNTRACKED.reset(token)
+
+
+@contextmanager
+def collecting() -> Iterator[list[weakref.ref[Any]]]:
+    """Yield a list that collects the labs that this block creates, also outside notebooks."""
+    created: list[weakref.ref[Any]] = []
+    with _CREATED.set(created):
+        yield created
+
+
+def note_created(lab: Any) -> None:
+    """Add a lab to the list of the innermost `collecting` block, if there is one."""
+    if (created := _CREATED.get(None)) is not None:
+        created.append(weakref.ref(lab))
 
 
 def _cell() -> tuple[str, int] | None:

@@ -27,6 +27,7 @@ from redislab.caching.wording import TIMED_OUT
 from redislab.experiments.cache_tuning import run_double_delete
 from redislab.i18n import join_sentences, tr, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._processes import new_process_per_call
 from redislab.lessons.caching._checking import exercise, require_right_values
 from redislab.lessons.caching._interruptions import (
     ROWS_MAX,
@@ -162,6 +163,7 @@ def check_delay(delay: float) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_marker(get: Function, update: Function) -> str:
     """Check that reads are never stale with a lagging replica, and still use it and the cache."""
     try:

@@ -10,9 +10,10 @@ from itertools import count, product
 from typing import Any
 
 from redislab import SingleLab
-from redislab.caching.interception import Call, intercept_calls
+from redislab.caching.interception import Call
 from redislab.i18n import join_sentences, tr
-from redislab.lessons.caching.shop import PRODUCTS, open_shop, record_queries
+from redislab.lessons._processes import new_process_per_call
+from redislab.lessons.caching.shop import PRODUCTS, before_each_step, open_shop, record_queries
 from redislab.views import Curve, Figure, Limit, Outcome, Slider, exercise, require
 from redislab.views.lessons.deploy import DeployView
 
@@ -129,6 +130,7 @@ def check_decode(decode: _Function) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_job(job: _Function, read_old: _Function, read_new: _Function) -> str:
     """Check a job that adds $5 to a price, while workers read both prefixes."""
     with _open_shop_and_cache() as shop:
@@ -156,6 +158,7 @@ def check_job(job: _Function, read_old: _Function, read_new: _Function) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_reader(read_new: _Function, read_old: _Function, update: _Function) -> str:
     """Check a reader that fills the prefix v3 from v2, against an update at each of its steps."""
     with _open_shop_and_cache() as shop:
@@ -394,18 +397,11 @@ class _Shop:
             request(self.cache, db)
 
     def run(self, answer: _Request, gap: Callable[[], object] = lambda: None) -> Any:
-        """Return an answer's result, and call `gap` before and after each of its commands."""
-        self.calls = []
-
-        def hook(call: Call, send: Callable[[], object]) -> object:
-            self.calls.append(call)
-            gap()
-            reply = send()
-            gap()
-            return reply
-
-        with intercept_calls(self._own_cache, hook):
-            return answer(self._own_cache, self.own_db)
+        """Return an answer's result, and call `gap` before each of its steps and after the last."""
+        with before_each_step(self._own_cache, self.own_db, gap) as self.calls:
+            result = answer(self._own_cache, self.own_db)
+        gap()
+        return result
 
     def interruptions(
         self, answer: _Request, other: _Request, *, before: tuple[_Request, ...]

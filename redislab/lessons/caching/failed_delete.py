@@ -14,6 +14,7 @@ from redislab.experiments.cache_tuning import run_retried_delete
 from redislab.experiments.failed_delete import WORKER_FAULTS, Design, Store, Trial, run_trial
 from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._processes import new_process_per_call
 from redislab.lessons._servers import print_server
 from redislab.lessons.caching import _change_deliveries
 from redislab.lessons.caching._checking import exercise
@@ -139,6 +140,7 @@ def repeat_outbox_trials(outbox: Design, world: WorldName, seed: int) -> None:
 
 
 @exercise
+@new_process_per_call
 def check_relay(relay: Function) -> str:
     """Check a relay that deletes all the keys of an outbox with one command."""
 
@@ -181,6 +183,7 @@ def check_relay(relay: Function) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_apply(apply: Function) -> str:
     """Check a consumer that stores a change only if it is the newest."""
     require(inspect.iscoroutinefunction(apply), tr("Define it with async def."))
@@ -191,6 +194,7 @@ def check_apply(apply: Function) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_flush(flush: Function) -> str:
     """Check a write-behind worker that loses no update."""
 

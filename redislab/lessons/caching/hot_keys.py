@@ -13,9 +13,9 @@ from redislab.caching import Workload
 from redislab.experiments.cache_tuning import time_hash_scan
 from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._processes import new_process
 from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching._restarts import after_restart
-from redislab.lessons.caching.new_process import new_process
 from redislab.views import (
     ApplicationView,
     Curve,
@@ -223,8 +223,7 @@ def check_split(cart_key: Callable[[str], str]) -> str:
     """Check that a function spreads customers evenly, and in the same way in every process."""
 
     def keys_in_new_process(customers: list[str], salt: int) -> list[str]:
-        with new_process(cart_key, salt):
-            return [cart_key(customer) for customer in customers]
+        return list(map(new_process(cart_key, salt), customers))
 
     # Equal strings, but other objects, as in another process.
     customers, copies = ([f"c-{100 * n}" for n in range(1000, 21_000)] for _ in range(2))
@@ -270,8 +269,7 @@ def check_split(cart_key: Callable[[str], str]) -> str:
 
 def _changes_with_restart(cart_key: Callable[[str], str], customers: list[str]) -> bool:
     def keys_after_restart(salt: int) -> list[str]:
-        with new_process(cart_key, salt):
-            return list(map(after_restart(cart_key), customers))
+        return list(map(after_restart(new_process(cart_key, salt)), customers))
 
     try:
         # Compare two copies, because both lack the statements that aren't repeated.

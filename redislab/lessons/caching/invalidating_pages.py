@@ -11,8 +11,8 @@ from redislab import SingleLab
 from redislab.caching.interception import Call, intercept_calls
 from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.core.arguments import WorldName
-from redislab.lessons.caching.new_process import new_process
-from redislab.lessons.caching.shop import PRODUCTS, open_shop, record_queries
+from redislab.lessons._processes import new_process, new_process_per_call
+from redislab.lessons.caching.shop import PRODUCTS, before_each_step, open_shop, record_queries
 from redislab.views import Bar, Figure, Outcome, Slider, Table, exercise, expect, require
 from redislab.views.lessons.cached_pages import CachedPagesView
 
@@ -109,6 +109,7 @@ def slow_reader_table(
 @exercise
 def check_key(page_key: Callable[..., Any]) -> str:
     """Check that two requests share a key exactly if they get the same page."""
+    page_key, later, salted = (new_process(page_key, salt) for salt in (1, 1, 2))
     key = page_key(dict(_REQUEST))
     require(isinstance(key, str), tr("Return the key as a string."))
     for field, values in _OTHER_PAGES.items():
@@ -150,17 +151,20 @@ def check_key(page_key: Callable[..., Any]) -> str:
         page_key(dict(reversed(_REQUEST.items()))) == key,
         tr("The same fields in another order get another key, which is a needless miss."),
     )
-    with new_process(page_key, salt=1):
-        key = page_key(dict(_REQUEST))
-    with new_process(page_key, salt=2):
-        require(
-            page_key(dict(_REQUEST)) == key,
-            tr("Python's hash() of a string differs from process to process."),
-        )
+    keys = [page_key(dict(request)) for request in reversed(pages)]
+    require(
+        [later(dict(request)) for request in reversed(pages)] == keys,
+        tr("Another process, which meets the requests in another order, would use other keys."),
+    )
+    require(
+        [salted(dict(request)) for request in reversed(pages)] == keys,
+        tr("Python's hash() of a string differs from process to process."),
+    )
     return tr("Requests share a key exactly when they get the same page.")
 
 
 @exercise
+@new_process_per_call
 def check_comparison(comparison_page: Callable[..., Any]) -> str:
     """Check that a page of two categories is cached, and is fresh after either one changes."""
     with SingleLab() as lab:
@@ -174,6 +178,7 @@ def check_comparison(comparison_page: Callable[..., Any]) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_sale(start_sale: Callable[..., Any]) -> str:
     """Check that a bulk update invalidates exactly the categories that it changes."""
     with SingleLab() as lab:
@@ -226,7 +231,7 @@ class _ComparisonTrial:
                 self._require_fresh(("kitchen", "office", currency), problem)
 
     def check_overtaking(self) -> None:
-        """Update a price before each of the commands of a miss, and of a hit."""
+        """Update a price before each of the steps of a miss, and of a hit."""
         request = ("kitchen", "office", "USD")
         changes = ((_KETTLE, "kitchen"), (_LAMP, "office"))
         for change, is_cached in product(changes, (False, True)):
@@ -235,8 +240,8 @@ class _ComparisonTrial:
                 if is_cached:
                     self._read(request)
                 old, steps = self._products(request), count()
-                hook = partial(self._change_at_step, change, step, steps)
-                with intercept_calls(self._cache, hook):
+                turn = partial(self._change_at_step, change, step, steps)
+                with before_each_step(self._cache, self._db, turn):
                     page = self._read(request)
                 if next(steps) <= step:
                     break
@@ -268,7 +273,7 @@ class _ComparisonTrial:
         )
 
     def check_new_rate(self) -> None:
-        """Require a fresh page after a change to the notebook's `RATES`, which is then undone."""
+        """Require a fresh page after changes to the notebook's `RATES`, which are then undone."""
         rates = getattr(inspect.unwrap(self._function), "__globals__", {}).get("RATES")
         if not isinstance(rates, dict):
             return
@@ -281,20 +286,16 @@ class _ComparisonTrial:
                 "everything that its page depends on."
             )
             self._require_fresh(request, problem)
+            rates["EUR"] = self._rates["EUR"] = rates["USD"]
+            self._read(("kitchen", "office", "USD"))
+            problem = tr("Two currencies can have the same rate, so name the currency in the key.")
+            self._require_fresh(request, problem)
         finally:
             rates["EUR"] = self._rates["EUR"] = old
 
-    def _change_at_step(
-        self,
-        change: tuple[int, str],
-        step: int,
-        steps: Iterator[int],
-        _: Call,
-        send: Callable[[], object],
-    ) -> object:
+    def _change_at_step(self, change: tuple[int, str], step: int, steps: Iterator[int]) -> None:
         if next(steps) == step:
             self._change(*change)
-        return send()
 
     def _change(self, product_id: int, category: str) -> None:
         with self._db:
@@ -340,25 +341,28 @@ def _explain(request: _Comparison, page: str, problem: str) -> str:
 
 
 def _check_other_writer(lab: SingleLab, start_sale: Callable[..., Any]) -> None:
-    """Add $100 to every price at a sale's first command outside a transaction, and require it."""
-    cache, db, steps = lab.client(decode_responses=True), open_shop(), count()
+    """Add $100 to every price before each step of a sale in turn, and require that it stays."""
+    cache = lab.client(decode_responses=True)
+    for step in count():
+        db, steps = open_shop(), count()
+        with before_each_step(cache, db, partial(_raise_prices_at_step, db, step, steps)):
+            start_sale(cache, db, 25)
+        if next(steps) <= step:
+            return
+        prices = dict(db.execute("SELECT id, price FROM products"))
+        require(
+            all(prices[number] >= price + 95 for number, *_, price in PRODUCTS),
+            tr(
+                "Another writer changed a price after your SELECT, and the sale overwrote that "
+                "update. Let the UPDATE compute the new price, or lock the rows first."
+            ),
+        )
 
-    def raise_prices(_: Call, send: Callable[[], object]) -> object:
-        if not db.in_transaction and next(steps) == 0:
-            with db:
-                db.execute("UPDATE products SET price = price + 100")
-        return send()
 
-    with intercept_calls(cache, raise_prices):
-        start_sale(cache, db, 25)
-    prices = dict(db.execute("SELECT id, price FROM products"))
-    require(
-        next(steps) == 0 or all(prices[number] >= price + 95 for number, *_, price in PRODUCTS),
-        tr(
-            "Another writer changed a price after your SELECT, and the sale overwrote that "
-            "update. Let the UPDATE compute the new price, or lock the rows first."
-        ),
-    )
+def _raise_prices_at_step(db: Any, step: int, steps: Iterator[int]) -> None:
+    if not db.in_transaction and next(steps) == step:  # a transaction makes other writers wait
+        with db:
+            db.execute("UPDATE products SET price = price + 100")
 
 
 class _SaleTrial:
@@ -383,10 +387,8 @@ class _SaleTrial:
     def _hold_sale(self, minimum: int) -> None:
         before, versions = self._prices(), self._visit()
         earlier = set(self._pages)
-        self._db.set_trace_callback(self._before_statement)
-        with intercept_calls(self._cache, self._before_command):
+        with before_each_step(self._cache, self._db, self._visit):
             self._function(self._cache, self._db, minimum)
-        self._db.set_trace_callback(None)
         require(not self._db.in_transaction, tr("The update was never committed."))
         require(
             self._prices()
@@ -414,14 +416,6 @@ class _SaleTrial:
                     "A reader cached the old prices between your DEL and the commit. Commit first."
                 )
             require(self._pages[category, version] == page, tr(problem, category=category))
-
-    def _before_statement(self, sql: str) -> None:
-        if sql.lstrip().upper().startswith(("BEGIN", "COMMIT", "END")):
-            self._visit()
-
-    def _before_command(self, _: Call, send: Callable[[], object]) -> object:
-        self._visit()
-        return send()
 
     def _visit(self) -> dict[str, str]:
         """Cache each category's page unless its version has one, and return the versions."""

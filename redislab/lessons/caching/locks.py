@@ -11,6 +11,7 @@ from redislab.experiments.cache_tuning import run_handover
 from redislab.experiments.flash_sale import Run, Scenario
 from redislab.i18n import join_list, join_sentences, tr
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._processes import new_process_per_call
 from redislab.lessons._servers import print_server
 from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching.searching import Function, dispatch, require_correct_runs
@@ -104,6 +105,7 @@ def repeat_failovers(world: WorldName, seed: int, **strategies: LockStrategy) ->
 
 
 @exercise
+@new_process_per_call
 def check_watchdog(renew: Function) -> str:
     """Check a renewal by itself, while the lock changes hands, and during a slow job."""
     _check_single_renewals(renew)
@@ -134,6 +136,7 @@ def check_watchdog(renew: Function) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_replicated(acquire: Function) -> str:
     """Check an acquisition in a failover, without a replica, in a crash and with a slow replica."""
     strategy = LockStrategy(acquire, _release)
@@ -158,6 +161,7 @@ def check_replicated(acquire: Function) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_read_fence(on_read: Fence) -> str:
     """Check a fence for reads in trials that repeat tokens, and on all short token sequences."""
     strategy = LockStrategy(_acquire_with_incr, _release, on_read=on_read, on_write=_refuse_lower)

@@ -9,6 +9,7 @@ from redislab.experiments.cache_tuning import count_attempts
 from redislab.experiments.flash_sale import Run, Scenario, explore, limiter, run_failover, sale
 from redislab.i18n import join_sentences, tr
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._processes import new_process_per_call
 from redislab.lessons._servers import print_server
 from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching.searching import Function, dispatch, require_correct_runs
@@ -115,6 +116,7 @@ def print_searches(
 
 
 @exercise
+@new_process_per_call
 def check_bundle(buy_bundle: Function) -> str:
     """Check a purchase of two products, with crashes and with competing customers."""
     count = 0
@@ -138,6 +140,7 @@ def check_bundle(buy_bundle: Function) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_cancel(cancel: Function) -> str:
     """Check a cancellation against second clicks, faults, other customers and late retries."""
     first, second = (tr("click {number}", number=number) for number in (1, 2))
@@ -160,6 +163,7 @@ def check_cancel(cancel: Function) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_sliding(allow_sliding: Function) -> str:
     """Check a sliding-window limiter over time, and then against races and faults."""
     _check_timeline(allow_sliding, _DISTINCT_REQUESTS)

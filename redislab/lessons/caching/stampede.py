@@ -27,6 +27,7 @@ from redislab.experiments import overload
 from redislab.experiments.overload import Function
 from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._processes import new_process_per_call
 from redislab.lessons._servers import print_server
 from redislab.lessons.caching._checking import exercise, require_right_values
 from redislab.views import (
@@ -349,6 +350,7 @@ def check_never_wait(get: Function) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_insert(insert: Function, *, get: Function, prepare: Function) -> str:
     """Check an insert, where `get` reads through a Bloom filter that `prepare` fills."""
     with SingleLab() as lab:

@@ -20,6 +20,7 @@ from redislab.experiments.two_level.trials import (
     steady_changes,
 )
 from redislab.i18n import join_list, join_sentences, tr, tr_noop, trc
+from redislab.lessons._processes import new_process
 from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching.local_cache_results import results_table
 from redislab.views import (
@@ -423,8 +424,9 @@ def check_heartbeat(answer: type) -> str:
 
 
 def _run(designs: Sequence[Design], failure: str | Script) -> list[Result]:
+    processes = [Design(new_process(each.make_copies), each.via) for each in designs]
     try:
-        return compare(designs, failure, seed=1)
+        return compare(processes, failure, seed=1)
     except WrongValueError as error:
         require(False, str(error))
         raise

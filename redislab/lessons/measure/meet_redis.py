@@ -7,6 +7,7 @@ import redis
 from redislab import ReplicationLab, SingleLab
 from redislab.caching import Database, Workload
 from redislab.i18n import tr
+from redislab.lessons._processes import new_process_per_call
 from redislab.views import ApplicationView, Figure, Outcome, ServerView, Slider, exercise, require
 from redislab.views.sliders import Link, Network, Node
 
@@ -161,6 +162,7 @@ def check_top_two(command: str) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_visit(visit: Callable[[redis.Redis, str, str], object]) -> str:
     """Check a function that counts each page's distinct visitors."""
     visits = (

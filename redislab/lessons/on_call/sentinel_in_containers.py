@@ -23,6 +23,7 @@ from redislab.experiments.pods import (
 )
 from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._processes import new_process_per_call
 from redislab.lessons._servers import print_server
 from redislab.sentinel.configfile import DEFAULT_PORT, SentinelConfig
 from redislab.server.configuration.file import ConfigError
@@ -449,6 +450,7 @@ def check_sentinel_conf(text: str) -> str:
 
 
 @exercise
+@new_process_per_call
 def check_start_script(script: StartScript) -> str:
     """Check a start script in several restarts of a simulated deployment."""
 

@@ -13,6 +13,7 @@ from redis.backoff import NoBackoff
 
 from redislab import SentinelLab, SingleLab
 from redislab.i18n import join_sentences, tr, trc
+from redislab.lessons._processes import new_process_per_call
 from redislab.lessons.sentinel.clients_and_passwords_charts import compare_clients
 from redislab.lessons.sentinel.common import PASSWORD, SENTINEL_PASSWORD
 from redislab.views import (
@@ -142,6 +143,7 @@ def timeout_figure(seed: int) -> tuple[Figure, float | None]:
 
 
 @exercise
+@new_process_per_call
 def check_visit_counter(
     record_visit: Callable[[redis.Redis, str], object], count_visits: Callable[[redis.Redis], Any]
 ) -> str:

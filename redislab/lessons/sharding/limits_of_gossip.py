@@ -12,6 +12,7 @@ from redislab import SingleLab, server_here
 from redislab.experiments.gossip import analysis as gossip
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._processes import new_process
 from redislab.views import (
     Bar,
     Curve,
@@ -360,6 +361,7 @@ def check_savings(node_count: int, timeout_ms: int) -> str:
 @exercise
 def check_split(key_for: _KeyFor) -> str:
     """Check a function that spreads 2,000 players over a few small sorted sets."""
+    key_for, later, salted = (new_process(key_for, salt) for salt in (1, 1, 2))
     buckets: dict[str | bytes, dict[str, int]] = {}
     for player in range(2000):
         buckets.setdefault(key_for(player), {})[str(player)] = player
@@ -374,9 +376,14 @@ def check_split(key_for: _KeyFor) -> str:
             all(scores.zscore(key_for(player), player) == player for player in range(0, 2000, 40)),
             tr("ZSCORE can't find some players. A player's key must be the same every time."),
         )
-    players = range(0, 2000, 41)
+    players = range(1999, 0, -41)
+    keys = list(map(key_for, players))
     require(
-        _keys_in_another_process(key_for, players) == [key_for(player) for player in players],
+        list(map(later, players)) == keys,
+        tr("Another process, which meets the players in another order, would look in other keys."),
+    )
+    require(
+        list(map(salted, players)) == keys,
         tr(
             "Another process would look in other keys. Python's hash() of a string changes with "
             "every start."
@@ -396,15 +403,3 @@ def check_split(key_for: _KeyFor) -> str:
     return tr(
         "{keys} keys, and the biggest has {biggest} members.", keys=len(buckets), biggest=biggest
     )
-
-
-def _keys_in_another_process(key_for: _KeyFor, players: Iterable[int]) -> list[str | bytes]:
-    """Call `key_for` with a `hash` that salts strings differently, as another process would."""
-    names = getattr(key_for, "__globals__", {})
-    if "hash" in names:
-        return [key_for(player) for player in players]
-    names["hash"] = lambda value: hash(value[::-1] * 2 if isinstance(value, str | bytes) else value)
-    try:
-        return [key_for(player) for player in players]
-    finally:
-        del names["hash"]

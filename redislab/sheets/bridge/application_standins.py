@@ -25,9 +25,9 @@ import redis.asyncio
 from redislab import redis_adapter
 from redislab.caching.database import DatabaseBusyError
 from redislab.caching.guard import check_coroutine_function
+from redislab.caching.process_state import with_own_state
 from redislab.i18n import tr
 from redislab.sheets.bridge.messages import LimitExceededError, describe_error
-from redislab.sheets.bridge.server_state import with_own_state
 from redislab.sheets.bridge.shared_state import SharedState
 from redislab.worlds.common import stock_async_client
 from redislab.worlds.sim.loop import SimLoop

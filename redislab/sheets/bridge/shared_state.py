@@ -1,6 +1,6 @@
 """Exercise sheet grading: notice state that application servers share outside Redis.
 
-`server_state.py` copies a student's variables for each server, but the servers still run in one
+`with_own_state` copies a student's variables for each server, but the servers still run in one
 process. Whatever the code of all of them can reach is shared, and so are the event loop, the
 environment and the folder. A lock has to last across an `await`, so a comparison after each turn
 of the loop finds one, even if it is cleaned up afterward.

@@ -37,7 +37,7 @@
       def count_visits(r):
           return len(seen)
       check_visit_counter(record_visit, count_visits)
-    says: sent nothing to Redis
+    says: Keep what they must share in Redis
   - code: |
       def record_visit(r, visit_id):
           script = "if redis.call('SADD', KEYS[1], ARGV[1]) == 1 then redis.call('INCR', KEYS[2]) end"
@@ -78,6 +78,16 @@
   - code: |
       check_visit_counter(lambda r, visit_id: r.pfadd("visits", visit_id), lambda r: r.pfcount("visits"))
     says: It must be exact
+  - code: |
+      seen = set()
+      def record_visit(r, visit_id):
+          seen.add(visit_id)
+          r.set("visits", len(seen))
+      def count_visits(r):
+          return int(r.get("visits"))
+      check_visit_counter(record_visit, count_visits)
+    says: Each call stands for another process
+    misjudged: true
 2:
   - code: |
       import time
@@ -150,3 +160,18 @@
       check_retry_loop(set_with_retry)
     right: true
     exhaustive: true
+  - code: |
+      from time import monotonic, sleep
+      import redis
+      def set_with_retry(r, key, value):
+          deadline = monotonic() + 30
+          while True:
+              try:
+                  return r.set(key, value)
+              except (redis.ConnectionError, redis.TimeoutError):
+                  if monotonic() > deadline:
+                      raise
+                  sleep(0.5)
+      check_retry_loop(set_with_retry)
+    right: true
+    misjudged: true

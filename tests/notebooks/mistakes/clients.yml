@@ -117,3 +117,17 @@
       check_retry(retry)
     right: true
     exhaustive: true
+  - code: |
+      from time import monotonic as now
+      def set_with_retry(cluster, name, data, sleep):
+          deadline = now() + 12
+          while True:
+              try:
+                  return cluster.set(name, data)
+              except Exception:
+                  if now() > deadline:
+                      raise
+                  sleep(0.5)
+      check_retry(set_with_retry)
+    right: true
+    misjudged: true

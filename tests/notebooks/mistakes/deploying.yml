@@ -407,3 +407,14 @@
           return price
       check_reader(attempt, read_v2, update)
     right: true
+  - code: |
+      def read_v3_warm(cache, db, product):
+          def load():
+              old = cache.get(price_key("v2", product))
+              price = decode(old) if is_value(old) else query(db, product)
+              return json.dumps({"cents": price * 100})
+          text = cached(cache, price_key("v3", product), load, expires_with=price_key("v2", product))
+          return json.loads(text)["cents"] // 100
+      check_reader(read_v3_warm, read_v2, update)
+    says: "in line 4: price = decode(old) if is_value(old) else query(db, product) If decode comes from another answer"
+    misjudged: true

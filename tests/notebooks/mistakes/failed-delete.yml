@@ -414,7 +414,7 @@
               if int(await cache.hget(change.key, "position") or 0) < change.position:
                   await cache.hset(change.key, mapping={"value": change.value, "position": change.position})
       check_apply(apply)
-    says: Does it wait for an asyncio lock?
+    says: calls share no Python variable or lock
     exhaustive: true
   - code: |
       # One asyncio.Lock guards the comparison.
@@ -425,7 +425,7 @@
               if int(await cache.hget(change.key, "position") or 0) < change.position:
                   await cache.hset(change.key, mapping={"value": change.value, "position": change.position})
       check_apply(apply)
-    says: Does it wait for an asyncio lock?
+    says: calls share no Python variable or lock
     exhaustive: true
   - code: |
       # The position is stored only with the first change.

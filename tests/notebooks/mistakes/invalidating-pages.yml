@@ -54,6 +54,14 @@
           return urlencode(sorted(request.items()))
       check_key(page_key)
     right: true
+  - code: |
+      numbers = {}
+      def page_key(request):
+          page = tuple(request[name] for name in ("category", "currency", "page", "per_page"))
+          return f"page:{numbers.setdefault(page, len(numbers))}"
+      check_key(page_key)
+    says: meets the requests in another order
+    misjudged: true
 2:
   - code: |
       def comparison_page(cache, db, first, second, currency):
@@ -233,6 +241,18 @@
       check_comparison(comparison_page)
     says: A hit renewed
     misjudged: true
+  - code: |
+      def comparison_page(cache, db, first, second, currency):
+          versions = [current_version(cache, each) for each in (first, second)]
+          key = f"compare:{first}:{second}:{versions}:{RATES[currency]}"
+          page = cache.get(key)
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, currency)
+              cache.set(key, page, ex=300)
+          return page
+      check_comparison(comparison_page)
+    says: name the currency in the key
+    misjudged: true
 3:
   - code: |
       def start_sale(cache, db, minimum):
@@ -334,3 +354,25 @@
       check_sale(start_sale)
     says: overwrote that update
     misjudged: true
+  - code: |
+      def start_sale(cache, db, minimum):
+          rows = db.execute("SELECT id, category, price FROM products WHERE price >= ?", [minimum]).fetchall()
+          for number, _, price in rows:
+              db.execute("UPDATE products SET price = ? WHERE id = ?", [price - 5, number])
+          db.commit()
+          for category in {row[1] for row in rows}:
+              cache.delete(f"version:{category}")
+      check_sale(start_sale)
+    says: the sale overwrote that update
+    misjudged: true
+  - code: |
+      def start_sale(cache, db, minimum):
+          with db:
+              cursor = db.cursor()
+              cursor.execute("BEGIN IMMEDIATE")
+              rows = cursor.execute("SELECT id, category, price FROM products WHERE price >= ?", [minimum]).fetchall()
+              cursor.executemany("UPDATE products SET price = ? WHERE id = ?", [(row[2] - 5, row[0]) for row in rows])
+          for category in {row[1] for row in rows}:
+              cache.delete(f"version:{category}")
+      check_sale(start_sale)
+    right: true

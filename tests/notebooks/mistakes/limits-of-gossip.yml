@@ -60,3 +60,10 @@
       check_split(lambda player: f"scores:{crc32(str(player).encode()) % 16}")
     right: true
     exhaustive: true
+  - code: |
+      assigned = {}
+      def key_for(player):
+          return assigned.setdefault(player, f"scores:{len(assigned) % 16}")
+      check_split(key_for)
+    says: in another order
+    misjudged: true

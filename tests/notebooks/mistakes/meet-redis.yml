@@ -44,7 +44,16 @@
   - code: |
       pages = {}
       check_visit(lambda r, page, user: pages.setdefault(page, set()).add(user) or len(pages[page]))
-    says: still empty
+    says: Keep what they must share in Redis
   - code: |
       check_visit(lambda r, page, user: (r.hset(page, user, 1), r.hlen(page))[1])
     right: true
+  - code: |
+      visitors = {}
+      def visit(r, page, user):
+          visitors.setdefault(page, set()).add(user)
+          r.set(page, len(visitors[page]))
+          return len(visitors[page])
+      check_visit(visit)
+    says: Each call stands for another process
+    misjudged: true

@@ -67,6 +67,18 @@
       check_order(lambda r: (r.set("order:1", "paid"), r.wait(3, 0)))
     right: true
     exhaustive: true
+  - code: |
+      from time import sleep
+      def place_order(r):
+          r.set("order", "paid")
+          for _ in range(100):
+              sleep(0.1)
+              if r.wait(3, 1) == 3:
+                  return
+          raise TimeoutError
+      check_order(place_order)
+    right: true
+    misjudged: true
 3:
   - code: check_stale_percent(39)
     says: first replica's share

@@ -186,7 +186,7 @@
               await cache.pipeline().decr(first).decr(second).execute()
               return True
       check_bundle(buy_bundle)
-    says: Does it wait for an asyncio lock?
+    says: calls share no Python variable or lock
   - code: |
       # It refuses only if both are sold out.
       async def buy_bundle(cache, first, second):
@@ -345,7 +345,7 @@
               if order in await cache.lrange("orders", 0, -1):
                   await cache.pipeline().lrem("orders", 1, order).incr("stock").execute()
       check_cancel(cancel)
-    says: Does it wait for an asyncio lock?
+    says: calls share no Python variable or lock
     exhaustive: true
   - code: |
       # It takes LPOS's index 0 for a missing order.

@@ -70,3 +70,16 @@
       check_failover(fail_over)
     right: true
     exhaustive: true
+  - code: |
+      from time import sleep
+      def fail_over(first, second, host, port):
+          first.replicaof("NO", "ONE")
+          second.replicaof(host, port)
+          for _ in range(20):
+              if second.info("replication")["master_link_status"] == "up":
+                  return
+              sleep(0.5)
+          raise TimeoutError
+      check_failover(fail_over)
+    right: true
+    misjudged: true

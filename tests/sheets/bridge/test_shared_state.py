@@ -9,7 +9,7 @@ from types import ModuleType, SimpleNamespace
 import pytest
 import yaml
 
-from redislab.sheets.bridge.server_state import with_own_state
+from redislab.caching.process_state import with_own_state
 from redislab.sheets.bridge.shared_state import SharedState
 from redislab.sheets.grader.grading import grade_task
 from redislab.sheets.runner.sandbox import Limits

@@ -1,17 +1,20 @@
-"""Exercise sheet grading: give each application server its own copy of a student's state.
+"""Copy the state of a student's code, so that one process can stand for several.
 
 `copy.deepcopy` won't do, because it shares functions and classes, and both can hold state. Modules,
 and most classes and objects of libraries, exist once in a process and so remain shared.
 """
 
+import asyncio
 import builtins
+import gc
 from abc import ABCMeta
+from collections.abc import Callable
 from contextlib import suppress
 from functools import lru_cache
 from types import CellType, FunctionType, ModuleType
 from typing import Any
 
-from redislab.sheets.bridge.messages import LimitExceededError
+from redislab.caching.references import nested_codes
 
 # The library modules whose objects are plain containers or locks.
 _COPIED_MODULES = frozenset(
@@ -29,14 +32,14 @@ def with_own_state(function: Any) -> Any:
     """
     if not isinstance(function, FunctionType):
         return function
-    copier = _Copier(function.__globals__)
+    copier = StateCopier(function.__globals__)
     for name, value in list(function.__globals__.items()):
         if not name.startswith("__") or not name.endswith("__"):
             copier.names[name] = copier.copy(value)
     return copier.copy(function)
 
 
-class _Copier:
+class StateCopier:
     """Copies values. Those that were the same object stay the same object."""
 
     def __init__(self, original: dict[str, Any]) -> None:
@@ -45,6 +48,24 @@ class _Copier:
         self._module = original.get("__name__", "builtins")
         # Each original is kept, so that its id is not reused.
         self._copies: dict[int, tuple[Any, Any]] = {id(original): (original, self.names)}
+        self._used_names: list[str] = []  # by the functions that have been copied
+
+    def copy_with_globals(self, value: Any) -> Any:
+        """Copy a value, and only those globals that its code names, because a notebook has many."""
+        made = self.copy(value)
+        self._used_names += [name for name, each in self._original.items() if each is value]
+        while self._used_names:
+            if (name := self._used_names.pop()) in self._original and not name.startswith("__"):
+                self.names[name] = self.copy(self._original[name])
+        return made
+
+    def watch(self) -> Callable[[], bool]:
+        """Return a function that says whether the copies have changed since, or include a lock."""
+        copies = [made for value, made in self._copies.values() if made is not value]
+        if any(isinstance(each, asyncio.Lock | asyncio.Semaphore) for each in copies):
+            return lambda: True
+        before = _contents(copies)  # it keeps the objects alive, so that no id is reused
+        return lambda: list(map(id, before)) != list(map(id, _contents(copies)))
 
     def copy(self, value: Any) -> Any:
         """Return the copy of a value, or the value itself if it can't be copied."""
@@ -54,8 +75,6 @@ class _Copier:
             return self._copies[id(value)][1]
         try:
             return self._keep(value, self._make(value))
-        except LimitExceededError:
-            raise
         except Exception:  # such as an open file, which the answer may not even use
             return self._keep(value, value)
 
@@ -101,6 +120,10 @@ class _Copier:
         if id(value) in self._copies:  # its closure refers to it
             return self._copies[id(value)][1]
         made = self._keep(value, FunctionType(value.__code__, names, value.__name__, None, cells))
+        if names is self.names:
+            self._used_names += [
+                name for code in nested_codes(value.__code__) for name in code.co_names
+            ]
         made.__defaults__ = self.copy(value.__defaults__)
         made.__kwdefaults__ = self.copy(value.__kwdefaults__)
         vars(made).update(self.copy(vars(value)))
@@ -136,3 +159,15 @@ class _Copier:
         for key, item in pairs or ():
             made[self.copy(key)] = self.copy(item)
         return made
+
+
+def _contents(holders: list[Any]) -> list[object]:
+    """Return what some containers, closure variables, functions, classes and instances hold."""
+    found: list[object] = []
+    for holder in holders:
+        found += getattr(holder, "__dict__", {}).values()
+        if hasattr(holder, "cache_parameters"):
+            found.append(holder.cache_info().currsize > 0)
+        elif not isinstance(holder, FunctionType | type):
+            found += gc.get_referents(holder)
+    return found
