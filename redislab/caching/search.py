@@ -58,6 +58,7 @@ from redislab.caching.schedules import (
 from redislab.caching.wording import NOT_SAVED, WRONG_VALUE
 from redislab.caching.workload import Arrival, Kind, Workload
 from redislab.i18n import join_sentences, tr, trn
+from redislab.i18n.names import unknown_name
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.validation import require, require_duration, require_int
 from redislab.labs.single import SingleLab
@@ -546,5 +547,6 @@ def _checked_faults(faults: object) -> list[str]:
         return list(FAULT_KINDS) if faults else []
     kinds = [faults] if isinstance(faults, str) or not isinstance(faults, Iterable) else [*faults]
     for kind in kinds:
-        require(kind in FAULT_KINDS, f"no fault {kind!r}; available: {', '.join(FAULT_KINDS)}")
+        if kind not in FAULT_KINDS:
+            raise ValueError(unknown_name("fault", kind, FAULT_KINDS))
     return [str(kind) for kind in kinds]

@@ -12,8 +12,8 @@ from redislab.caching.database import Database
 from redislab.caching.interleaving import Call, calls_of, command_text
 from redislab.caching.requests import Request, Step
 from redislab.caching.workload import Arrival, Workload
+from redislab.i18n.names import unknown_name
 from redislab.labs.lab import Lab
-from redislab.labs.scenarios.validation import require
 
 KEY = "price"
 """The key of the row."""
@@ -118,7 +118,8 @@ class Stepper:
             ValueError: There is no such actor.
         """
         for actor in actors:
-            require(actor in ACTORS, f"no actor {actor!r}; available: {', '.join(ACTORS)}")
+            if actor not in ACTORS:
+                raise ValueError(unknown_name("actor", actor, ACTORS))
         for actor in actors:
             request = self.latest.get(actor)
             if request is None or request.ended is not None:

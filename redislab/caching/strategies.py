@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from redislab.caching import invalidation
 from redislab.caching.database import Database
 from redislab.i18n import tr_noop
+from redislab.i18n.names import unknown_name
 from redislab.labs.scenarios.validation import require, require_number
 
 DEFAULT_TTL = 60.0
@@ -39,7 +40,8 @@ def strategy(name: str, ttl: float = DEFAULT_TTL) -> Strategy:
     Raises:
         ValueError: There is no such strategy, or the TTL is less than a millisecond.
     """
-    require(name in STRATEGIES, f"no strategy {name!r}; available: {', '.join(STRATEGIES)}")
+    if name not in STRATEGIES:
+        raise ValueError(unknown_name("strategy", name, STRATEGIES))
     require(require_number(ttl, "ttl") >= 0.001, "ttl must be at least a millisecond")
     return STRATEGIES[name](ttl)
 

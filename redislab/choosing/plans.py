@@ -16,9 +16,10 @@ from typing import Any, NamedTuple
 from redislab.choosing.formatting import fill_text, format_figure, format_number
 from redislab.choosing.formulas import evaluate
 from redislab.choosing.quantities import parse_quantity
-from redislab.choosing.rules import PRODUCTION_RULES, RULES, Rules, did_you_mean
+from redislab.choosing.rules import PRODUCTION_RULES, RULES, Rules
 from redislab.choosing.templates import format_config
 from redislab.i18n import ENGLISH, join_sentences, tr, tr_label, trc, use_language
+from redislab.i18n.names import unknown_name
 from redislab.i18n.spacing import columns, wrap
 
 
@@ -88,9 +89,7 @@ class Plan:
     def __getitem__(self, figure: str) -> float:
         """Return a figure by its rule name; raise KeyError that suggests similar names."""
         if figure not in self.figures:
-            raise KeyError(
-                f"{self.mode} has no figure {figure!r}{did_you_mean(figure, self.figures)}"
-            )
+            raise KeyError(unknown_name("figure", figure, self.figures))
         return self.figures[figure]
 
     def config_text(self) -> str:
@@ -153,7 +152,7 @@ class Choice:
         """Return the plan of a mode; raise KeyError that suggests valid names."""
         plans = {plan.mode: plan for plan in self.plans}
         if mode not in plans:
-            raise KeyError(f"unknown mode {mode!r}{did_you_mean(mode, plans)}")
+            raise KeyError(unknown_name("mode", mode, plans))
         return plans[mode]
 
     def to_plain(self) -> dict[str, Any]:
@@ -280,7 +279,7 @@ def choose(
 def _validate_need(name: str, amount: object, rules: Rules, base: float | None = None) -> float:
     """Return a requirement's value as a float; raise the errors that `recommend` documents."""
     if name not in rules.needs:
-        raise TypeError(f"unknown requirement {name!r}{did_you_mean(name, rules.needs)}")
+        raise TypeError(unknown_name("requirement", name, rules.needs))
     need = rules.needs[name]
     if need["unit"] == "yes/no":
         if amount not in (0, 1):

@@ -19,6 +19,7 @@ from redislab import paths
 from redislab.choosing.formulas import FormulaError, Tree, parse_formula, variable_names
 from redislab.choosing.templates import Setting, parse_settings, timer_settings
 from redislab.i18n import tr_label, trc
+from redislab.i18n.names import unknown_name
 
 Rule = dict[str, Any]
 """One table of a rules file, such as `[needs.reads]`. `rules.toml` explains the keys."""
@@ -96,7 +97,7 @@ class Rules:
         by_name = dict(_named_rules(sheet))
         for name, formula in {**(changes or {}), **more}.items():
             if name not in by_name:
-                raise KeyError(f"unknown rule {name!r}{did_you_mean(name, by_name)}")
+                raise KeyError(unknown_name("rule", name, by_name))
             by_name[name]["is" if "is" in by_name[name] else "most"] = formula
         return Rules(sheet)
 

@@ -17,6 +17,7 @@ from typing import Any, Literal, get_args
 from redislab.i18n import (
     tr_noop,
 )
+from redislab.i18n.names import unknown_name
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.single import SingleLab
 from redislab.wire.rdb.faults import RdbError
@@ -185,7 +186,7 @@ def crash_and_restart(
 ) -> CrashResult:
     """Do what `measure_crash_loss` does, on a new lab with `mode.config`, and leave it running."""
     if fault not in get_args(Fault):
-        raise ValueError(f"unknown fault {fault!r}; available: {', '.join(get_args(Fault))}")
+        raise ValueError(unknown_name("fault", fault, get_args(Fault)))
     check_rate(rate, "writes")
     check_seconds(moment, "moment")
     if sync_seconds is not None:

@@ -14,7 +14,8 @@ in its journal goes through `records.py` instead.
 
 `catalog.py` reads the catalogs. `notebook.py` translates a lesson or a sheet before it runs, with
 `markdown.py` for its prose, which `myst.py` parses, and `code.py` for its strings and comments.
-`typed_text.py` handles the full-width characters that input methods type.
+`typed_text.py` handles the full-width characters that input methods type, and `names.py` words
+the error for a mistyped name.
 """
 
 from redislab.i18n.messages import (

@@ -25,7 +25,8 @@ _catalogs: dict[str, Catalog] = {}
 def set_language(language: str) -> None:
     """Show labs, predictions and feedback in this language from now on, in the whole process.
 
-    Redis's replies and logs stay in English, and so do exceptions that report a programming error.
+    Redis's replies and logs stay in English, and so do exceptions that report a programming error,
+    other than a mistyped name.
 
     Args:
         language: "en", or "zh" for Simplified Chinese. A region, as in "zh-CN", is ignored.

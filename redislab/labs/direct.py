@@ -4,6 +4,7 @@ from abc import abstractmethod
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
+from redislab.i18n.names import unknown_name
 from redislab.labs.core.writer import NumberedWriter
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.kinds import LabKind
@@ -64,7 +65,7 @@ class DirectLab[WriterT: NumberedWriter](Lab):
         for writer in self._writers:
             if writer.name == name:
                 return writer
-        raise KeyError(f"unknown writer {name!r}")
+        raise KeyError(unknown_name("client", name, (each.name for each in self._writers)))
 
     def configure(self, config: Mapping[str, Any]) -> list[str]:
         """Change redis.conf directives with `CONFIG SET` and `CONFIG REWRITE` on every server.

@@ -16,6 +16,7 @@ from redislab.i18n import (
     tr,
     trc,
 )
+from redislab.i18n.names import unknown_name
 from redislab.ring.cache import KeyCache, KeyListCache
 from redislab.ring.distributions import OwnerTable
 from redislab.ring.hashes import DEFAULT_HASH, get_hash_function
@@ -143,7 +144,7 @@ class Sharding:
             ValueError: It is the last node.
         """
         if node not in self.weights:
-            raise KeyError(f"unknown node {node!r}; the nodes are {', '.join(self.nodes)}")
+            raise KeyError(unknown_name("node", node, self.nodes))
         return self._with_nodes({name: w for name, w in self.weights.items() if name != node})
 
     def __repr__(self) -> str:

@@ -23,6 +23,7 @@ from itertools import product
 from typing import Any, Literal, get_args
 
 from redislab.i18n import join_list, tr, trc
+from redislab.i18n.names import unknown_name
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Json, Recording
 from redislab.views.core.static_html import recording_html
@@ -418,7 +419,7 @@ def _rounded(value: float) -> float:
 
 def _color(color: str) -> str:
     if color not in get_args(Color):
-        raise ValueError(f"there is no color {color!r}; available: {', '.join(get_args(Color))}")
+        raise ValueError(unknown_name("color", color, get_args(Color)))
     return color
 
 

@@ -23,6 +23,8 @@ from importlib import import_module
 from inspect import signature
 from typing import TYPE_CHECKING, Any
 
+from redislab.i18n.names import unknown_name
+
 if TYPE_CHECKING:
     from redislab.worlds.base import World
 
@@ -56,7 +58,7 @@ def make_world(name: str, *, seed: int = 0, **options: Any) -> World:
         ProgramMissingError: If the `redis` world finds no redis-server.
     """
     if name not in WORLDS:
-        raise ValueError(f"unknown world {name!r}; the worlds are {', '.join(WORLDS)}")
+        raise ValueError(unknown_name("world", name, WORLDS))
     world_class = _world_class(name, own_process=options.pop("own_process", False))
     if name == "sim":
         options.pop("relayed", None)

@@ -14,6 +14,7 @@ import redis
 import redis.asyncio
 from redis.retry import AbstractRetry
 
+from redislab.i18n.names import unknown_name
 from redislab.i18n.records import tr_record
 from redislab.worlds.base import (
     BOTH,
@@ -307,9 +308,7 @@ class CommonWorld[NodeT: NodeRecord](ABC):
         try:
             return self._nodes[str(name)]
         except KeyError:
-            raise KeyError(
-                f"no node {str(name)!r}; available: {', '.join(self._nodes) or 'none'}"
-            ) from None
+            raise KeyError(unknown_name("node", str(name), self._nodes)) from None
 
     def _check_new(self, name: str) -> None:
         """Raise ValueError if a name is already taken by a node or is reserved."""
@@ -329,7 +328,7 @@ class CommonWorld[NodeT: NodeRecord](ABC):
         hosts = list(self._hosts())
         for name in names:
             if name not in hosts:
-                raise KeyError(f"no host {name!r}; available: {', '.join(hosts)}")
+                raise KeyError(unknown_name("host", name, hosts))
 
 
 def stock_client(

@@ -63,15 +63,15 @@ def test_replicas_scale_reads_but_not_writes():
 
 def test_invalid_needs_and_unknown_names_are_rejected():
     assert choose(writes=np.int64(50)).needs["writes"] == 50
-    with pytest.raises(TypeError, match="unknown requirement 'write'; did you mean writes"):
+    with pytest.raises(TypeError, match="unknown requirement 'write'.* did you mean 'writes"):
         choose(write=5)
     with pytest.raises(TypeError, match="writes must be a number of /s, not None"):
         choose(writes=None)
     with pytest.raises(ValueError, match=r"data_gb \(data now\) must be positive, not -1"):
         choose(data_gb=-1)
-    with pytest.raises(KeyError, match="did you mean cluster"):
+    with pytest.raises(KeyError, match="did you mean 'cluster'"):
         choose()["clusters"]
-    with pytest.raises(KeyError, match="did you mean servers"):
+    with pytest.raises(KeyError, match="did you mean 'servers'"):
         choose()["cluster"]["server"]
 
 

@@ -69,7 +69,7 @@ def test_change_overrides_a_number_or_a_formula():
     assert choose()["cluster"]["servers"] == 6, "the rules of the book stay as they are"
     strict = RULES.change({"limits.nodes": 4})
     assert "suggests about 4 nodes" in choose(rules=strict, budget=1e6)["cluster"].ruled_out
-    with pytest.raises(KeyError, match="did you mean lag_s"):
+    with pytest.raises(KeyError, match="did you mean 'lag_s'"):
         RULES.change(lags=2)
     with pytest.raises(FormulaError, match=r"cluster: servers = 2 \* master.*did you mean masters"):
         RULES.change({"cluster.servers": "2 * master"})

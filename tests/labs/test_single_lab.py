@@ -130,7 +130,7 @@ def test_error_in_a_scheduled_call_is_printed_and_does_not_stop_the_lab(lab, cap
 
     def has_printed_the_error():
         printed.append(capfd.readouterr().err)
-        return "no node 'nobody' in this lab; nodes: redis-" in "".join(printed)
+        return "no node 'nobody'; available: redis-" in "".join(printed)
 
     until(has_printed_the_error, lambda: "".join(printed))
     with pytest.raises(TypeError, match=r"lab.after\(5, lab.pause, 'redis-1'\)`, not None"):

@@ -176,7 +176,7 @@ def test_invalid_operations_raise_descriptive_errors():
     ring = Ring(["a", "b"])
     with pytest.raises(ValueError, match="'a' already exists"):
         ring.add("a")
-    with pytest.raises(KeyError, match="unknown node 'x'; the nodes are a, b"):
+    with pytest.raises(KeyError, match="no node 'x'; available: a, b"):
         ring.remove("x")
     with pytest.raises(ValueError, match="at least one node is required"):
         ring.remove("a").remove("b")

@@ -143,7 +143,7 @@ def test_markers_configure_the_lab_and_the_closest_wins(project):
     ("marker", "body", "message"),
     [
         ("replicas=0", "failover()", "no replica is left to promote"),
-        ("", "partition('replica')", "side must be one of 'client', 'replicas', 'master'"),
+        ("", "partition('replica')", "no side 'replica'; available: client, replicas, master"),
         ("seed=3", "pass", "choose the seed with --redislab-seed"),
         ("world='redis'", "pass", "--redislab-world=redis, not in the marker"),
         ("program='valkey'", "pass", "start pytest with --redislab-world=redis"),

@@ -11,6 +11,7 @@ from redislab.caching.locks.points import LATE_RENEWAL, SERIES, find_point, inte
 from redislab.caching.locks.report import Hold, LockReport, overlapping
 from redislab.caching.locks.strategy import LockStrategy
 from redislab.caching.locks.workers import Workers
+from redislab.i18n.names import unknown_name
 from redislab.labs.caches import CacheLab
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.lab import Lab
@@ -130,7 +131,7 @@ def find_failure(
 
 def _check_fault(fault: str) -> None:
     if fault not in FAULTS:
-        raise ValueError(f"no fault {fault!r}; available: {', '.join(FAULTS)}")
+        raise ValueError(unknown_name("fault", fault, FAULTS))
 
 
 def _first_failure_at_a_point(

@@ -6,6 +6,7 @@ from itertools import cycle
 
 from redislab.caching.guard import check_coroutine_function
 from redislab.experiments.failed_delete.run import OUTCOMES, Design, Run, Trial
+from redislab.i18n.names import unknown_name
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.scenarios.validation import require
@@ -45,7 +46,8 @@ def run_trial(
     if not hasattr(design, "update"):
         raise TypeError("run_trial takes a Design, such as Design(get, update, worker=relay)")
     scenarios = _SCENARIOS | _WORKER_SCENARIOS
-    require(fault in scenarios, f"no fault {fault!r}; available: {', '.join(scenarios)}")
+    if fault not in scenarios:
+        raise ValueError(unknown_name("fault", fault, scenarios))
     require(len(updates) > 0, "a trial needs at least one update")
     check_coroutine_function(design.get, "get", ("cache", "db", "key"))
     check_coroutine_function(design.update, "update", ("cache", "db", "key", "value"))

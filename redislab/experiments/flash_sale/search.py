@@ -10,6 +10,7 @@ from redis.backoff import NoBackoff
 from redislab.experiments.flash_sale.actor import Actor, Function
 from redislab.experiments.flash_sale.runs import Run, Scenario, Search
 from redislab.i18n import tr
+from redislab.i18n.names import unknown_name
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.lab import Lab
 from redislab.labs.single import SingleLab
@@ -49,7 +50,7 @@ def explore(
         ValueError: There is no such fault.
     """
     if fault and fault not in FAULTS:
-        raise ValueError(f"no fault {fault!r}; available: {FAULTS}")
+        raise ValueError(unknown_name("fault", fault, FAULTS))
     with SingleLab(world, seed=seed) as lab:
         stage = Stage(lab, function, scenario, retries=retries)
         runs: list[Run] = []

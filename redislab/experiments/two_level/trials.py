@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from redislab.experiments.two_level.shop import PRICE_KEY, Design, Process, Shop, Via, start_lab
 from redislab.i18n import tr
+from redislab.i18n.names import unknown_name
 from redislab.labs.core.arguments import WorldName
 
 FAILURES = ("reconnect", "failover", "overtaken fill", "hung master", "slow subscriber")
@@ -141,7 +142,7 @@ def compare(
         WrongValueError: A process returned something that was never its key's value.
     """
     if isinstance(failure, str) and failure not in SCRIPTS:
-        raise ValueError(f"there is no failure {failure!r}; available: {', '.join(SCRIPTS)}")
+        raise ValueError(unknown_name("fault", failure, SCRIPTS))
     script = SCRIPTS[failure] if isinstance(failure, str) else failure
     with start_lab(world, seed) as lab, lab.clock(), Shop(lab, designs) as shop:
         _wait_for(shop, lambda each: any(not read.has_failed for read in each.reads), 5.0)

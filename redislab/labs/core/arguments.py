@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Collection, Mapping
-from difflib import get_close_matches
 from inspect import Parameter, signature
 from numbers import Real
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any, Literal, TypedDict
 
+from redislab.i18n.names import closest_name, unknown_name
 from redislab.labs.core.limits import check_config
 from redislab.worlds import WORLDS, options_of
 from redislab.worlds.base import Relayed
@@ -81,20 +81,14 @@ class WorldOptions(TypedDict, total=False):
 
 def did_you_mean(value: object, known: Collection[str]) -> str:
     """Return a "; did you mean ...?" suffix for an error message, or "" if no name is close."""
-    if not isinstance(value, str):
-        return ""
-    word = value.strip().lower().replace("-", "_")
-    likely = [name for name in known if len(word) > 1 and name in word] if word else []
-    found = get_close_matches(word, known, 1, 0.6) or likely
-    return f"; did you mean {found[0]!r}?" if found else ""
+    closest = closest_name(value, known)
+    return f"; did you mean {closest!r}?" if closest else ""
 
 
-def did_you_mean_node(lab: Lab, name: str) -> str:
-    """Return a hint for an unknown node name, or for a lab attribute such as "master"."""
+def attribute_named(lab: Lab, name: str) -> str:
+    """Return what a role such as "master" stands for in place of a node's name, or ""."""
     attributes = {"master", "replicas", "sentinels", "shards", "proxies"}
-    if name in attributes and hasattr(type(lab), name):
-        return f"; did you mean lab.{name}?"
-    return did_you_mean(name, lab.nodes)
+    return f"lab.{name}" if name in attributes and hasattr(type(lab), name) else ""
 
 
 def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -> None:
@@ -105,10 +99,7 @@ def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -
         TypeError: Neither the lab nor the world accepts one of the options.
     """
     if world not in WORLDS:
-        available = ", ".join(WORLDS)
-        raise ValueError(
-            f"unknown world {world!r}; available: {available}{did_you_mean(world, WORLDS)}"
-        )
+        raise ValueError(unknown_name("world", world, WORLDS))
     name = str(world)
     own_process = bool(options.get("own_process"))
     # The lab, not the caller, decides whether links go through a relay.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
+from redislab.i18n.names import unknown_name
 from redislab.worlds.base import NodeHandle, WorldError
 
 if TYPE_CHECKING:
@@ -55,9 +56,7 @@ def partition_sides(
     for number, side in enumerate([*named, host_names(between)]):
         for host in side:
             if host not in hosts:
-                raise ValueError(
-                    f"unknown host {host!r} in partition; available: {', '.join(hosts)}"
-                )
+                raise ValueError(unknown_name("host", host, hosts))
             if side_of.setdefault(host, number) != number:
                 raise ValueError(f"{host} appears more than once in the partition")
     return [*named, [host for host in hosts if host not in side_of]]

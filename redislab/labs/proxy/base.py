@@ -17,6 +17,7 @@ import redis.asyncio
 from redis.asyncio.retry import Retry as AsyncRetry
 from redis.backoff import NoBackoff
 
+from redislab.i18n.names import unknown_name
 from redislab.labs.core import timing
 from redislab.labs.core.events import EventTable
 from redislab.labs.core.observer import QUERY_TIMEOUT_SECONDS
@@ -192,7 +193,7 @@ class ProxyLab(Lab):
         """Return a client started by `load` or `writer`, by name; raise KeyError if unknown."""
         loads = {load.name: load for load in self._loads}
         if name not in loads:
-            raise KeyError(f"unknown client {name!r}; available: {', '.join(loads) or 'none'}")
+            raise KeyError(unknown_name("client", name, loads))
         return loads[name]
 
     def stop_load(self, name: str) -> None:

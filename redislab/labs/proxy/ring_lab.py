@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
 
+from redislab.i18n.names import unknown_name
 from redislab.i18n.records import tr_record
 from redislab.labs.core.arguments import (
     DistributionName,
@@ -180,9 +181,7 @@ class RingLab(ProxyLab):
         servers = dict(self._pool.servers)
         for name, weight in weights.items():
             if name not in servers:
-                raise ValueError(
-                    f"unknown shard {name!r} in weights; available: {', '.join(servers)}"
-                )
+                raise ValueError(unknown_name("shard", name, servers))
             servers[name] = replace(servers[name], weight=check_weight(weight))
         unknown = [name for name in settings if name not in PoolChanges.__annotations__]
         if unknown:
@@ -226,7 +225,7 @@ class RingLab(ProxyLab):
         name = str(shard)
         servers = dict(self._pool.servers)
         if servers.pop(name, None) is None:
-            raise ValueError(f"unknown shard {name!r}; available: {', '.join(servers)}")
+            raise ValueError(unknown_name("shard", name, servers))
         if not servers:
             raise ValueError(f"cannot remove {name}: a pool needs at least one shard")
         with self._recorder.after("remove_shard", name):

@@ -18,6 +18,7 @@ from weakref import ref
 import redis
 
 from redislab.i18n import tr_noop
+from redislab.i18n.names import unknown_name
 from redislab.i18n.records import tr_record
 from redislab.labs.core.arguments import (
     DistributionName,
@@ -221,7 +222,7 @@ class StackLab(ProxyLab):
             KeyError: The lab has no such shard. The message lists the existing shards.
         """
         if shard not in self._members:
-            raise KeyError(f"no shard {shard!r} in this lab; available: {', '.join(self._members)}")
+            raise KeyError(unknown_name("shard", shard, self._members))
         return [each for each in self._members[shard] if each.name not in self._changes.removed]
 
     def master(self, shard: str) -> NodeHandle:

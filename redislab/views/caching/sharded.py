@@ -12,6 +12,7 @@ from redislab.caching.database import Database
 from redislab.caching.strategies import strategy
 from redislab.caching.workload import Workload
 from redislab.i18n import join_sentences, tr, tr_label, tr_noop, trc
+from redislab.i18n.names import unknown_name
 from redislab.labs.caches import CacheLab
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.scenarios.validation import require, require_int
@@ -48,7 +49,8 @@ class _Router:
 
     def use(self, scheme: str, names: Sequence[str]) -> None:
         """Map the keys to these caches from now on."""
-        require(scheme in SCHEMES, f"no sharding {scheme!r}; available: {', '.join(SCHEMES)}")
+        if scheme not in SCHEMES:
+            raise ValueError(unknown_name("sharding", scheme, SCHEMES))
         self.scheme, self.names = scheme, list(names)
         self.sharding = SCHEMES[scheme](names, hash="md5")
         for name in (each for each in names if each not in self._clients):

@@ -29,6 +29,7 @@ from redislab.experiments.two_level.shop import (
     start_lab,
 )
 from redislab.i18n import join_list, tr, tr_label, tr_noop, trc
+from redislab.i18n.names import unknown_name
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.lab import Lab
 from redislab.labs.sentinel.lab import SentinelLab
@@ -193,7 +194,7 @@ class TwoLevelWatch(ScriptedLabWatch):
             ValueError: There is no such design.
         """
         if design not in DESIGNS:
-            raise ValueError(f"there is no design {design!r}; available: {', '.join(DESIGNS)}")
+            raise ValueError(unknown_name("design", design, DESIGNS))
         self.design, self._changed_at = design, -math.inf
         self._deploy()
         self.advance_time(FRAME_SECONDS)

@@ -22,6 +22,7 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from redislab.i18n import tr, trn
+from redislab.i18n.names import unknown_name
 from redislab.labs.core import registry
 from redislab.views.core.controls import Control, Panel
 from redislab.views.core.errors import describe
@@ -146,7 +147,7 @@ class View:
         available = self._control_names()
         for name in names:
             if name not in available:
-                raise ValueError(f"there is no control {name!r}; available: {', '.join(available)}")
+                raise ValueError(unknown_name("control", name, available))
         if len(names) > FEATURED_MAX:
             raise ValueError(f"at most {FEATURED_MAX} controls can be featured, not {len(names)}")
         self.featured = tuple(dict.fromkeys(names))

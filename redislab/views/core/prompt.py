@@ -11,6 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from redislab.i18n import ENGLISH, current_language, join_sentences, tr, tr_noop
+from redislab.i18n.names import unknown_name
 from redislab.i18n.typed_text import curly_quote_advice
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.internals import Internals
@@ -180,9 +181,7 @@ class Prompt:
         pairs = [(str(node), line) for node, line in commands]
         for node, _ in pairs:
             if node not in self._nodes():
-                raise ValueError(
-                    f"there is no node {node!r}; available: {', '.join(self._nodes())}"
-                )
+                raise ValueError(unknown_name("node", node, self._nodes()))
         self.suggestions, self._rule, self.timeline = pairs, None, []
 
     def keep_suggesting(self, rule: Callable[[Frame], Iterable[Suggestion]]) -> None:

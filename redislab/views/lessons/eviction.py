@@ -19,6 +19,7 @@ from redis.retry import Retry
 
 from redislab.caching.eviction.synthetic import zipf_trace
 from redislab.i18n import tr, tr_noop, trn
+from redislab.i18n.names import unknown_name
 from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.single import SingleLab
@@ -380,7 +381,7 @@ def _room_text(room: int) -> str:
 
 def _check_settings(policy: str, room: int) -> None:
     if policy not in POLICIES:
-        raise ValueError(f"unknown policy {policy!r}; choose one of {', '.join(POLICIES)}")
+        raise ValueError(unknown_name("policy", policy, POLICIES))
     if room not in ROOM_CHOICES:
         raise ValueError(f"room must be one of {ROOM_CHOICES}, not {room!r}")
 

@@ -27,6 +27,7 @@ from redislab.experiments.gossip.model import (
     wake,
 )
 from redislab.i18n import tr, tr_label, tr_noop, trc
+from redislab.i18n.names import unknown_name
 from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
@@ -392,7 +393,7 @@ class GossipView(View):
 
     def _node_index(self, name: str) -> int:
         if name not in self.names:
-            raise ValueError(f"no node {name!r}; there are {', '.join(map(str, self.names))}")
+            raise ValueError(unknown_name("node", name, map(str, self.names)))
         return self.names.index(name)
 
     def _sample(self) -> Mapping[str, Json]:

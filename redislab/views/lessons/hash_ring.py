@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from redislab.i18n import tr, tr_label, tr_noop, trc, trn
+from redislab.i18n.names import unknown_name
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.ring.alternatives import Modulo
 from redislab.ring.distributions import CIRCLE_SIZE, points_of
@@ -403,7 +404,7 @@ class RingView(View):
 
     def _require_node(self, node: str) -> None:
         if node not in self.ring.nodes:
-            raise ValueError(f"no node {node!r}; there are {', '.join(self.ring.nodes)}")
+            raise ValueError(unknown_name("node", node, self.ring.nodes))
 
     def _build_ring(self, weights: Mapping[str, int], points_per_weight: int | None = None) -> Ring:
         """Build a ring with these weights, with points placed by MD5 or at the given places."""

@@ -12,6 +12,7 @@ from typing import Any
 import redis
 
 from redislab.i18n import tr, tr_noop
+from redislab.i18n.names import unknown_name
 from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.sentinel.lab import SentinelLab
@@ -147,10 +148,10 @@ class PartitionWatch(ScriptedLabWatch):
             ValueError: There is no such side or host, or the sides of this round are already fixed.
         """
         if side not in SIDES:
-            raise ValueError(f"no side {side!r}: there are A and B")
+            raise ValueError(unknown_name("side", side, ("A", "B")))
         unknown = [str(host) for host in hosts if str(host) not in self.hosts]
         if unknown:
-            raise ValueError(f"no host {unknown[0]!r}; there are {', '.join(self.hosts)}")
+            raise ValueError(unknown_name("host", unknown[0], self.hosts))
         last = self.rounds[-1]
         if self.is_cut:
             raise translated_refusal(

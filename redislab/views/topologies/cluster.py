@@ -19,6 +19,7 @@ import redis
 
 from redislab.cluster.slots import key_slot
 from redislab.i18n import join_sentences, tr, tr_noop, trc
+from redislab.i18n.names import unknown_name
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.resharding import Resharding
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, OwnedRange
@@ -223,6 +224,8 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             }
             if closed := _closed_ends(snapshot):
                 state["closed_ends"] = closed
+            if _typed_reshardings(self.lab):
+                state["is_cli_resharding"] = True
             state |= self._read_holdings(snapshot, state)
             if self.marks_restarts:
                 self._old_run_ids = actions.old_run_ids(self.lab, snapshot, self._old_run_ids)
@@ -406,7 +409,7 @@ class ClusterView(LabView[ClusterLab]):
             ValueError: There is no such topic.
         """
         if topic not in TOPICS:
-            raise ValueError(f"there is no topic {topic!r}; available: {', '.join(TOPICS)}")
+            raise ValueError(unknown_name("topic", topic, TOPICS))
         self._topic = topic
         self._prompt.ticks.purpose = partial(has_served, topic)
         self._prompt.keep_suggesting(self._steps_at)

@@ -20,6 +20,7 @@ from math import isfinite
 from random import Random
 from typing import TYPE_CHECKING
 
+from redislab.i18n.names import unknown_name
 from redislab.worlds.address_plans import current_plan
 from redislab.worlds.base import OBSERVER
 from redislab.worlds.floating_ip import FloatingAddress
@@ -391,7 +392,7 @@ class Network:
         try:
             return self.hosts[name]
         except KeyError:
-            raise KeyError(f"no host {name!r}; available: {', '.join(self.hosts)}") from None
+            raise KeyError(unknown_name("host", name, self.hosts)) from None
 
     def _end_process(self, host: Host, *, by_power: bool) -> None:
         """Kill a host's process and close its sockets; with `by_power`, peers are not notified."""

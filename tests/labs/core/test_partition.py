@@ -69,13 +69,13 @@ def test_nothing_crosses_a_partition_until_it_is_healed(world):
 def test_invalid_partition_cuts_nothing(world):
     with ReplicationLab(world, replicas=1, seed=7) as lab:
         one, two = lab.nodes
-        with pytest.raises(ValueError, match="unknown host 'redis-9' in partition; available: cl"):
+        with pytest.raises(ValueError, match="no host 'redis-9'; available: cl"):
             lab.partition([one], ["redis-9"])
         with pytest.raises(ValueError, match=f"{one} appears more than once in the partition"):
             lab.partition([one, "client"], [two, one])
         with pytest.raises(ValueError, match="client appears more than once"):
             lab.partition(["client"], between=["client"])
-        with pytest.raises(ValueError, match="unknown host 'observer'"):
+        with pytest.raises(ValueError, match="no host 'observer'"):
             lab.partition(["observer"])
         assert not lab.cuts
         assert_reachable(lab, "client", [one, two])

@@ -107,7 +107,7 @@ def test_a_refused_fault_uses_up_no_number_and_leaves_nothing_behind():
         (lambda faults: faults.latency(-0.1), "latency must be 0 to 60 seconds"),
         (lambda faults: faults.latency(60.1), "latency must be 0 to 60 seconds"),
         (lambda faults: faults.latency("1"), "latency must be 0 to 60 seconds"),
-        (lambda faults: faults.partition("left"), "side must be one of"),
+        (lambda faults: faults.partition("left"), "no side 'left'; available: client"),
         (lambda faults: faults.partition("replicas"), "has no replica that it could be cut off"),
         (lambda faults: faults.partition_sentinels(), "a SingleLab has no Sentinels"),
         (lambda faults: faults.failover(), "a SingleLab has no replica to promote; use a crash"),

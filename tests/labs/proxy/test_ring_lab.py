@@ -323,7 +323,7 @@ class TestInSim:
             for keys in ("abc", 2.5, [1, 2], [b"a"]):
                 with pytest.raises(TypeError, match=r"keys must be a list|a key must be a string"):
                     lab.load(keys=keys)
-            with pytest.raises(KeyError, match="unknown client 'set-1'; available: none"):
+            with pytest.raises(KeyError, match="no client 'set-1'"):
                 lab.stop_load("set-1")
             with pytest.raises(ValueError, match="redis-1 is not a proxy"):
                 lab.stats("redis-1")

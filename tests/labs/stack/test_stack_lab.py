@@ -164,7 +164,7 @@ def test_closed_stack_rejects_operations_but_stays_readable():
 
 def test_unknown_shard_missing_sentinel_and_bad_quorum_are_reported():
     with StackLab(shards=1, replicas=0, sentinels=1, quorum=1) as lab:
-        with pytest.raises(KeyError, match="no shard 'shard-2' in this lab; available: shard-1"):
+        with pytest.raises(KeyError, match="unknown shard 'shard-2'; available: shard-1"):
             lab.master("shard-2")
         lab.kill("sentinel-1")
         with pytest.raises(LookupError, match="no Sentinel is reachable"):

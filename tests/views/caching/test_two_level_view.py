@@ -103,5 +103,5 @@ def test_second_disconnect_and_unknown_design_are_refused(view):
     view.watch.disconnect()
     with pytest.raises(ValueError, match="app-3 is already disconnected"):
         view.watch.disconnect()
-    with pytest.raises(ValueError, match="there is no design"):
+    with pytest.raises(ValueError, match="no design"):
         view.watch.set_design("hope")

@@ -90,7 +90,7 @@ def test_invalid_cluster_parameters_are_rejected():
         (lambda: GossipView(2), "3 to 16 nodes can be drawn, not 2"),
         (lambda: GossipView(17), "3 to 16 nodes can be drawn, not 17"),
         (lambda: GossipView(5, 0), "the timeout must be above zero, not 0 s"),
-        (lambda: GossipView(5).silence("n9"), "no node 'n9'; there are n1, n2, n3, n4, n5"),
+        (lambda: GossipView(5).silence("n9"), "no node 'n9'; available: n1, n2, n3, n4, n5"),
         (lambda: GossipView(5).restart(40, 1.0), "not 40"),
     ):
         with pytest.raises(ValueError, match=message):

@@ -113,7 +113,7 @@ def test_invalid_changes_are_rejected_and_change_nothing():
         (lambda: view.find(""), "a key needs at least one character"),
         (lambda: view.add("B", 0), "a weight must be an integer from 1 to 10, not 0"),
         (lambda: view.remove("A"), "A is the last node"),
-        (lambda: view.remove("Z"), "no node 'Z'; there are A"),
+        (lambda: view.remove("Z"), "no node 'Z'; available: A"),
         (lambda: view.set_points(0), "points per weight must be from 1 to 1000, not 0"),
         (lambda: RingView([]), "at least one node is required"),
         (lambda: RingView("AB", hash="sha1"), "sha1"),

@@ -135,7 +135,7 @@ def test_invalid_moves_are_rejected_with_a_reason():
         watch = PartitionWatch(lab)
         with pytest.raises(ValueError, match="no side 'C'"):
             watch.put("C", "redis-1")
-        with pytest.raises(ValueError, match="no host 'redis-9'; there are redis-1"):
+        with pytest.raises(ValueError, match="no host 'redis-9'; available: redis-1"):
             watch.put("A", "redis-9")
         with pytest.raises(ValueError, match="majority: one of side A, side B, both, neither"):
             watch.answer(quorum="both", majority="most")

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, Self, cast
 
 import redis
 
+from redislab.i18n.names import unknown_name
 from redislab.labs.core.faults import servers
 from redislab.labs.core.faults.counts import URL, FaultCounts, Scope
 from redislab.labs.core.faults.ledger import Entry, Injection, Undo
@@ -344,7 +345,7 @@ class Faults:
             ValueError: There is no such side, or the master has no replica to be cut off from.
         """
         if side not in SIDES:
-            raise ValueError(f"side must be one of {', '.join(map(repr, SIDES))}, not {side!r}")
+            raise ValueError(unknown_name("side", side, SIDES))
         if side == "client":
             masters, host, others = self._roles.masters(), CLIENT, list(self._lab.nodes)
             scope = Scope([*others, URL], holds=True, is_at_clients=True)
@@ -727,7 +728,7 @@ class Faults:
             raise RuntimeError("no master is running")
         name = masters[0] if node is None else self._lab.find(node).name
         if name not in masters:
-            raise ValueError(f"{name} is not a master; available: {', '.join(masters)}")
+            raise ValueError(unknown_name("master", name, masters))
         return name
 
     def _sentinels(self) -> list[str]:
