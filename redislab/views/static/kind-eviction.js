@@ -34,7 +34,7 @@ const { exact } = format;
 function scanVerdict({ scan_result: result, control_values: { policy } }) {
   if (!result) return null;
   const { before, lowest, overlaps } = result;
-  if (before === null) return [tr("The scan began with an empty cache, so it had no popular keys to push out."), ""];
+  if (before === null) return [tr("The scan began before the application's first read, so it had no popular keys to push out."), ""];
   const values = { policy, before: exact(before), lowest: exact(lowest) };
   if (overlaps) {
     return [tr("The hit rate was {before}% before the scan, and {lowest}% at its lowest. But the cache was still recovering from an earlier action, so that says little about {policy}. Let the hit rate level off, and scan again.", values), ""];
