@@ -107,7 +107,11 @@ class View:
         return recording_html(self.recording)
 
     def open_at(self, time: float) -> None:
-        """Open the view at this time: seconds of the lab's clock, or the number of a step."""
+        """Open the view at this time: seconds of the lab's clock, or the number of a step.
+
+        This is also the still frame for reduced motion and print. Choose the moment of the damage,
+        or its end if the question is how long it lasts, so that it needs no caption.
+        """
         frames = self.recorder.recording.frames
         before = [at for at, frame in enumerate(frames) if frame.time <= time]
         self.recorder.set_meta(open=before[-1] if before else 0)

@@ -1,4 +1,5 @@
 // An event as the reader sees it. `core/event_texts.py` describes the translations in a recording's `meta`.
+// A log name on the time axis gets plain words here, unless the lesson sets `meta.log_names`.
 
 import { tr, trNoop } from "./translate.js";
 

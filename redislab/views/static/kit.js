@@ -1,5 +1,8 @@
 // The drawing kit: the one way to measure text, to map a value or a time to a position, and to draw
 // a value axis, a legend and a lane. Positions are CSS px in an SVG whose texts are 12 px high.
+//
+// Never guess a text's width from its letters; a test finds that. Show a counter, a lane or a legend's item only once
+// it has something to say, but reserve its room from the start.
 
 import { html, svg } from "./dom.js";
 import { columns } from "./translate.js";

@@ -1,6 +1,10 @@
 // An opening lab begins simple: a caption, the picture, the player and one action. "Explore" brings the rest, and the
 // browser remembers that for all lessons. shell.css hides what has to wait.
 //
+// That leaves at most eight controls (tests/website/test_opening.py): the player, the first featured button, and any
+// featured control that the caption or hint quotes, or that a paragraph beside the lab or with a link to it names in
+// italics. A frame hides those in its `unavailable`. `Needs` says how a story gets more, or a simpler picture.
+//
 // The lab's cell holds the state in `data-opening`, because a recording and the live lab that replaces it have to agree.
 
 // On the website, it is the first view before a lesson's first heading, or the welcome lab. A notebook has none.
@@ -13,8 +17,10 @@ const CHANGE = "redislab:opening";
  * @property {number} [buttons] how many of the featured buttons make up its action; one by default
  * @property {boolean} [prompt]
  * @property {boolean} [plays] overrides `playsByItself`
- * @property {("lanes" | "counts" | "routine" | "legend" | "slots")[]} [omit] parts of the network picture and its timeline, and a cluster's slot bars
- * @property {string[]} [flags] the only marks on the time axis, by the beginning of their labels
+ * @property {("lanes" | "counts" | "routine" | "legend" | "slots")[]} [omit] parts of the network picture and its timeline, and a cluster's slot bars.
+ *   "routine" is unlabeled pings, gossip and replication.
+ * @property {string[]} [flags] the only marks on the time axis, by the beginning of their labels: a log name ("+switch-master"),
+ *   a fault ("kill") or a whole English label. A label with a placeholder needs its translated beginning.
  *
  * @typedef {ReturnType<typeof openingOf>} Opening
  */

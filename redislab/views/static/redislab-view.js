@@ -35,7 +35,11 @@
 // So is `context.perform(command)`, which sends a command, after starting the lab of a recording.
 // shell.js draws everything around the picture.
 //
-// In a notebook the modules arrive as text, and linker.js resolves their imports.
+// A view has its final height once it is mounted, and until then the book's first-paint.js hides it. With `heightAt`, it
+// reserves the room of its tallest step.
+//
+// In a notebook the modules arrive as text, and linker.js resolves their imports. So use only static imports without
+// cycles, and put each call of `useStyle` on a line of its own.
 
 import { html, stylesheets } from "./dom.js";
 import { language } from "./language.js";

@@ -1,5 +1,6 @@
 // The shape and color of each kind of message, and the color and pattern of each outcome, for all views.
 // Amber is a failure that the client sees as an error, and red is silent damage.
+// A caption's `about` names the kinds of message that it speaks of, and the others recede; see cluster-captions.js.
 
 import { html, svg } from "./dom.js";
 import { legend } from "./kit.js";

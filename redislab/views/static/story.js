@@ -1,4 +1,6 @@
 // A run as a story: its steps, which are its captions, and the pace at which each can be read.
+// New words begin a step, and new numbers don't, but those may change only once a second.
+// tests/website/test_pace.py allows an opening story nine steps and 45 seconds, and prints each with `-s`.
 // A running count belongs in the picture, because nobody can read a caption that keeps changing.
 // There is no DOM and no clock here. player.js supplies the time.
 

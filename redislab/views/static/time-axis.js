@@ -3,6 +3,8 @@
 //
 //   canvas.append(...axisTicks(axis, player.origin));
 //   sliderOf(stage)?.moveTo(canvas, axis);
+//
+// timeline.js and run-chart.js do that by themselves. Readers see seconds since `player.origin`, never lab times.
 
 import { html, svg } from "./dom.js";
 import { format, ticks } from "./format.js";
