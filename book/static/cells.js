@@ -285,6 +285,19 @@
     showCode();
   }
 
+  // A link to the section of the cell that an edit was for. A second version's place has a number before the cell's.
+  function originOfOrphan(cells, place) {
+    const own = place.replace(/^(\d+ )+/, "");
+    const element = own.startsWith("answer ")
+      ? document.getElementById(own.replace("answer ", ""))
+      : cells.find((cell) => cell.place === own)?.element;
+    const section = element?.closest("section");
+    if (!section) return tr("A cell that has changed or is no longer in this lesson");
+    const heading = section.querySelector("h1, h2, h3, h4, h5, h6").cloneNode(true);
+    heading.querySelector(".headerlink")?.remove();
+    return make("a", { href: `#${section.id}` }, heading.textContent);
+  }
+
   // An edit is stored under the code that it replaces. When a new edition of the lesson changes or hides that
   // code, the edit has no cell anymore, but it is still the reader's work.
   function showOrphans(cells) {
@@ -295,7 +308,8 @@
     const box = make("details", { className: "lab-orphans", open: Boolean(old?.open) },
       make("summary", {}, tr("Other versions of your code")));
     for (const [place, code] of orphans) {
-      const entry = make("div", { className: "lab-cell-bar" }, make("pre", { tabIndex: 0 }, code), press(tr("Discard"), () => {
+      const origin = make("p", {}, originOfOrphan(cells, place));
+      const entry = make("div", { className: "lab-cell-bar" }, origin, make("pre", { tabIndex: 0 }, code), press(tr("Discard"), () => {
         if (!window.confirm(tr("Delete this code?"))) return;
         store(place, null);
         entry.remove();

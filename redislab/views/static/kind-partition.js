@@ -17,8 +17,12 @@ useStyle("partition.css");
  * @typedef {{frames: {time: number, state: State}[], events: any[], meta: Record<string, any>}} Recording
  */
 
-/** @type {Map<string, Answers>} Answers about recorded rounds. They outlive a mount, to survive a takeover. */
-const pageAnswers = new Map();
+/**
+ * Answers about recorded rounds are predictions like those of kind-predict.js, so the book's progress.js stores them.
+ *
+ * @type {() => Map<string, string>}
+ */
+const pageAnswers = () => (/** @type {any} */ (window).redislabAnswers ??= new Map());
 
 /**
  * Derive a partition's outcome from its sides, like `expected_answers` in partition_rules.py.
@@ -129,8 +133,16 @@ export default {
 
     /** @type {(number: number) => Round} */
     const roundOf = (number) => recording.meta.rounds[number - 1];
-    const keyOf = (/** @type {number} */ number) => JSON.stringify([number, roundOf(number).sides, recording.meta.quorum]);
-    const answersOf = (/** @type {number} */ number) => roundOf(number).answers ?? pageAnswers.get(keyOf(number)) ?? null;
+    /** @type {(number: number) => [question: string, key: string][]} Readers' browsers have these keys, so they must not change. */
+    function keysOf(number) {
+      const round = JSON.stringify([number, roundOf(number).sides, recording.meta.quorum]);
+      return recording.meta.questions.map((/** @type {string[]} */ [name]) => [name, `partition ${round} ${name}`]);
+    }
+    /** @type {(number: number) => Answers | null} */
+    function answersOf(number) {
+      const given = keysOf(number).map(([name, key]) => [name, pageAnswers().get(key)]);
+      return roundOf(number).answers ?? (given.every(([, answer]) => recording.meta.choices.includes(answer)) ? Object.fromEntries(given) : null);
+    }
     const isHidden = (/** @type {number} */ number) => roundOf(number).outcome !== null && !answersOf(number) && !watched.has(number);
     const firstFrame = (/** @type {number} */ number) => Math.max(0, recording.frames.findIndex(({ state }) => state.round === number));
     const lastFrame = (/** @type {number} */ number) => recording.frames.findLastIndex(({ state }) => state.round === number);
@@ -147,7 +159,10 @@ export default {
         context.send?.({ type: "commit", answers });
         return;
       }
-      pageAnswers.set(keyOf(shown), answers);
+      for (const [name, key] of keysOf(shown)) {
+        pageAnswers().set(key, answers[name]);
+        document.dispatchEvent(new CustomEvent("redislab:answer", { detail: key }));
+      }
       player.retell();
       const isStill = matchMedia("(prefers-reduced-motion: reduce)").matches;
       player.seek(isStill ? lastFrame(shown) : setupFrame(shown));
@@ -251,8 +266,7 @@ export default {
       restore({ rounds, isOpen }) {
         recording.meta.rounds.forEach((/** @type {Round} */ round, /** @type {number} */ at) => {
           const { answers, isWatched, sides } = rounds?.[at] ?? {};
-          if (answers && Object.values(answers).every((each) => recording.meta.choices.includes(each))) pageAnswers.set(keyOf(at + 1), answers);
-          else pageAnswers.delete(keyOf(at + 1));
+          for (const [name, key] of keysOf(at + 1)) pageAnswers().set(key, answers?.[name]); // for this visit only
           // Python has to know the answers about a round that is still to run.
           const isPending = at + 1 === shown && !round.outcome && !round.answers && !recording.frames.at(-1)?.state.cut;
           if (isPending && answersOf(shown)) context.send?.({ type: "commit", answers });

@@ -201,6 +201,19 @@ test("a recorded partition stays hidden until it is predicted, and then grades t
   deepEqual(view.texts(".rl-evidence li b"), ["side A", "side A"]);
 }));
 
+test("a recorded partition's answers are stored like predictions, and count on the next visit", async () => {
+  const shared = /** @type {any} */ (globalThis);
+  const stored = new Map();
+  document.addEventListener("redislab:answer", (/** @type {any} */ { detail }) => stored.set(detail, shared.redislabAnswers.get(detail)));
+  answerSideB(await partition([PLAYED]));
+  const cases = [[[...stored], ["✓ side B", "✗ side A, not side B"]], [[...stored.keys()].map((key) => [key, "damaged"]), []]];
+  await each(cases, async (answers, results) => {
+    shared.redislabAnswers = new Map(answers);
+    games -= 1;
+    deepEqual((await partition([PLAYED], { index: 5 })).texts("form b"), results);
+  });
+});
+
 test("a live partition sends the answers, and closes its questions at the cut", async () => {
   const view = await partition([ROUND], { live: true }, { min_replicas: 1 });
   match(view.caption, /min-replicas-to-write 1\./);
