@@ -43,7 +43,7 @@ def stale_pages(f):
 STEPPER = {
     "price changes from \\$# to \\$#": lambda f, old, new: kettle_prices(f) == (old, new),
     "# other pages contain the kettle": lambda f, count: stale_pages(f) == count,
-    "No page is stale": lambda f: stale_pages(f) == 0,
+    "No page is stale, and the lamp's page is still cached": lambda f: stale_pages(f) == 0,
     "The database has a price of (\\S+),": lambda f, price: f.view.stepper.stored == price,
     "writes (\\S+) to the database": lambda f, price: f.view.stepper.stored == price,
     "The cache says (.*) and the database (\\S+),": lambda f, cached, stored: (
@@ -74,7 +74,9 @@ STEPPER = {
     "which makes # stale reads": lambda f, count: (
         count == sum(bool(x.stale) for x in f.view.stepper.app.requests)
     ),
-    "The cache is empty, so": lambda f: f.view.stepper.cached().value is None,
+    "[Tt]he cache is empty(?:, so it holds nothing stale)?": lambda f: (
+        f.view.stepper.cached().value is None
+    ),
     "gets \\S+, a stale read": lambda f: any(x.stale for x in f.view.stepper.latest.values()),
     "Press “(.*)” under Explore": lambda f, label: (
         label.lower() in f.view.panel and label.lower() not in f.view.featured

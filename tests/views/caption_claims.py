@@ -2,7 +2,8 @@
 
 `false_claims` runs every check whose pattern occurs in a caption. A sentence that names a node or
 a number must match at least one pattern, so a new caption of that sort needs a check here. Other
-sentences may be general explanations, except in `KINDS_WITHOUT_EXPLANATIONS`.
+sentences may be general explanations, except in `KINDS_WITHOUT_EXPLANATIONS`. Those that say that
+data is there, safe or lost are all found in the source, by `test_data_claims.py`.
 """
 
 import re
@@ -15,6 +16,7 @@ from tests.views.attached_claims import ATTACHED
 from tests.views.cache_model_claims import CACHE_SIZE, EVICTION, STEPPER
 from tests.views.change_claims import CHANGES
 from tests.views.cluster_claims import CLUSTER, GOSSIP, PROXY, RING
+from tests.views.data_claims import DATA
 from tests.views.incident_claims import INCIDENT
 from tests.views.lab_facts import Facts
 from tests.views.lock_claims import LOCKS
@@ -42,10 +44,9 @@ def false_claims(view, caption, verdict, *, is_at_rest=False):
     if not caption or not (is_at_rest or facts.is_current):
         return []
     kind, caption = view.recording.kind, with_count_for_pronoun(caption)
-    claims = {**ANY, **ATTACHED, **CLAIMS.get(kind, {}), **CHANGES.get(kind, {})}
     problems, covered = [], set()
-    for pattern, check in claims.items():
-        for match in re.finditer(pattern.replace("@", NODE).replace("#", COUNT), caption):
+    for pattern, check in claims_of(kind).items():
+        for match in matches(pattern, caption):
             covered.update(range(*match.span()))
             if not check(facts, *map(number_or_text, match.groups())):
                 problems.append(f"false: {match[0]}")
@@ -60,6 +61,14 @@ def false_claims(view, caption, verdict, *, is_at_rest=False):
     if facts.lab and re.search(r"\breal (Redis|server|master|replica|process)", caption):
         problems.append("our server is called real")
     return problems
+
+
+def claims_of(kind):
+    return ANY | ATTACHED | CLAIMS.get(kind, {}) | CHANGES.get(kind, {}) | DATA.get(kind, {})
+
+
+def matches(pattern, caption):
+    return re.finditer(pattern.replace("@", NODE).replace("#", COUNT), caption)
 
 
 def with_count_for_pronoun(caption):

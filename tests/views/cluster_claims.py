@@ -201,6 +201,11 @@ PROXY = {
     "@ can't reach (\\S+),": lambda f, name, _: any(name in each for each in f.lab.cuts),
     "@ has ejected ([\\w-]+)": lambda f, _, shard: shard in getattr(f.now, "ring", f.now).ejected,
     "@ is up, but": lambda f, name: f.state(name) == "running" and name in f.now.ejected,
+    "@ is \\w+ but still on the ring": lambda f, name: (
+        not any(
+            shard == name and start <= f.shown_at < end for shard, start, end in f.lab.ejections
+        )
+    ),
     "@ is back on the ring": lambda f, name: name not in f.now.ejected,
     "@ is running again": lambda f, name: f.state(name) == "running",
     "where (\\S+) is still .*? The last SET went to @": lambda f, key, name: any(

@@ -38,8 +38,10 @@ LOCKS = {
     "workers take turns": lambda f: len(f.watch.workers.holders) <= 1,
     "became a second holder\\. @": lambda f, name: f.watch.workers.holds[-1].worker != name,
     "@ is the new master": lambda f, name: f.watch.workers.servers == [name],
-    "already had a copy of @'s key": lambda f, name: not was_lock_taken_early(f, name),
-    "had no copy of @'s key": lambda f, name: (
+    "already had a copy of @'s key, so the lock survived": lambda f, name: (
+        not was_lock_taken_early(f, name)
+    ),
+    "had no copy of @'s key, so that lock was lost": lambda f, name: (
         hold_at_failover(f, name).end is not None or name not in lock_on_master(f)
     ),
     "replica is taking over": lambda f: any(

@@ -1,6 +1,15 @@
 """The claims that the cluster's captions make about resharding; see `caption_claims.py`."""
 
+from redislab.labs.prompt.sessions import CliSessions
+
+
+def is_cli_running(f):
+    return any(x.is_streaming and "--cluster re" in x.line for x in CliSessions.of(f.lab).entries)
+
+
 RESHARDING = {
+    "redis-cli is moving slots": is_cli_running,
+    "now has \\S+ slots?|is open only on|broke off|was stopped": lambda f: not is_cli_running(f),
     "@ now has # slots?": lambda f, name, count: f.is_out(name) or f.members[name].count == count,
     "Resharding is moving # slots? to @": lambda f, total, name: (
         (total, name) == (len(f.lab.resharding.slots), f.lab.resharding.target)

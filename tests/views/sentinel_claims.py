@@ -288,7 +288,7 @@ PARTITION = {
 }
 
 MEASUREMENTS = {
-    "# of # reads? from the replica": lambda f, stale, reads: (
+    "# of # reads? from the replica w\\w+ stale": lambda f, stale, reads: (
         (stale, reads) == (f.view.runs[-1].reads.stale, f.view.runs[-1].reads.reads)
     ),
     "median stale value": lambda f: f.view.runs[-1].reads.stale,

@@ -40,10 +40,11 @@ WRITES = {
     "(?<!Another )(?<![\\d,])# acknowledged writes? w(?:as|ere) lost\\.": lambda f, count: (
         len(f.missing) == count
     ),
-    "(?:Another # .*? )?which makes #": lambda f, more, total: (
+    "(?:Another (?:# )?acknowledged .*? )?which makes #": lambda f, more, total: (
         (more or 1) < total == len(f.missing)
     ),
-    "At the last check, # acknowledged": lambda f, count: count <= len(f.writes),
+    "At the last check, # acknowledged writes? \\w+ missing": lambda f, n: n <= len(f.writes),
+    "No further write was lost": lambda f: 0 < len(f.missing) == f.result["lost"],
     "Some of the latest writes failed": lambda f: (
         f.failed_since(f.shown_at - 1.01) or any(f.last_errors)
     ),

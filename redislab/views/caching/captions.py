@@ -90,7 +90,7 @@ def describe_outage(nodes: Sequence[Mapping[str, Any]], cuts: Sequence[tuple[str
     has_sentinels = any(node["role"] == "sentinel" for node in nodes)
     servers = [node for node in nodes if node["role"] in {"master", "replica"}]
     if has_sentinels and all(node["state"] == "down" for node in servers):
-        return tr("Every server is down. No replica is left to take over, so the cache is gone.")
+        return tr("Every server is down. No replica is left to take over.")
     for node in sorted(nodes, key=lambda node: node["name"] in outdated):
         name = node["name"]
         if node["state"] in _NODE_PROBLEMS:

@@ -334,7 +334,8 @@ class BenchmarkDashboard(ExperimentView):
         windows = launch(settings)
         if extend:
             windows = self._extended(windows, settings, launch)
-        size = [tr("{size:,} bytes", size=payload)] if payload != 3 else []
+        has_size = payload != 3 and test.upper() not in _TESTS_WITHOUT_PAYLOAD
+        size = [tr("{size:,} bytes", size=payload)] if has_size else []
         self.runs.begin(join_list([label_of(settings), *size], conjunction=False))
         if self._background:
             self._thread = Thread(

@@ -221,7 +221,7 @@ function interruptionCaption({ resharding, moving = [] }, past) {
 /** @type {(state: State) => string} The followed keys that are on a master to which no redirect leads; "" if none. */
 function strandedCaption(state) {
   const { followed = {}, key_slots: slots = {}, moving = [], nodes, resharding, shares } = state;
-  if (resharding?.state === "running") return "";
+  if (resharding?.state === "running" || state.is_cli_resharding) return "";
   const masters = nodes.filter((node) => node.state === "running" && !node.master).map(({ name }) => name);
   return joinSentences(Object.entries(followed).map(([key, copies]) => {
     const owner = shares.find(([first, last]) => first <= slots[key] && slots[key] <= last)?.[2] ?? "";
@@ -235,9 +235,11 @@ function strandedCaption(state) {
 /** @type {(state: State, interruption: string) => string} The slots that are moving or were left open; "" if none. */
 function migrationCaption(state, interruption) {
   const { resharding, moving = [], client } = state;
+  const clients = client ? tr("The client follows ASK while a slot is open, and MOVED afterward.") : tr("A slot is open on both nodes while its keys move.");
+  // A frame can catch redis-cli between two slots or halfway through opening one, and neither is news.
+  if (state.is_cli_resharding) return joinSentences([tr("redis-cli is moving slots, one at a time."), clients]);
   if (resharding?.state === "running") {
     const values = { slots: slotCount(resharding.total), target: resharding.target };
-    const clients = client ? tr("The client follows ASK while a slot is open, and MOVED afterward.") : tr("A slot is open on both nodes while its keys move.");
     return joinSentences([tr("Resharding is moving {slots} to {target}, one at a time.", values), clients]);
   }
   if (!moving.length) return "";
@@ -336,7 +338,7 @@ function replyCaption({ redirect, cross_slot: crossSlot, served }) {
 /** @type {(state: State, history: History) => Caption} */
 function situationOf(state, { past, isNew, isFailing }) {
   const { client, redirect, result } = state;
-  const interruption = interruptionCaption(state, past);
+  const interruption = state.is_cli_resharding ? "" : interruptionCaption(state, past);
   const stranded = strandedCaption(state);
   const migration = joinSentences([migrationCaption(state, interruption), stranded]);
   const failure = failureCaption(state, past);

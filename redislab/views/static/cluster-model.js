@@ -33,6 +33,7 @@ import { columns, joinList, tr, trc } from "./translate.js";
  * @property {[number, string, string][]} [moving] the open migrations, as [slot, source, target]
  * @property {[number, string][]} [closed_ends] as [slot, node], the ends of those migrations that don't have the slot open
  * @property {Resharding | null} [resharding] the latest one that ran in the background
+ * @property {boolean} [is_cli_resharding] whether a typed --cluster reshard or rebalance is running
  * @property {import("./write-result.js").WriteResult} [result]
  * @property {{time: number, key: string, slot: number, node: string, owner: string, code?: "MOVED" | "ASK"} | null} [redirect] the reply to the prompt's latest command
  * @property {{time: number, node: string, command: string} | null} [cross_slot] that command, if it got CROSSSLOT

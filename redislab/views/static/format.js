@@ -12,8 +12,8 @@ const NUMBERS = new Intl.NumberFormat("en-US"); // toLocaleString would make one
 const exact = (/** @type {number} */ value) => NUMBERS.format(Math.round(value));
 
 /**
- * For example "16,384" (exact), "16.4 k" (count), "16 KiB" (bytes), "250 ms" (seconds) and "2:05" (clock).
- * @type {Record<"exact" | "count" | "bytes" | "seconds" | "clock", (value: number) => string>}
+ * For example "16,384" (exact), "16.4 k" (count), "16 KiB" (bytes), "250 ms" (seconds), "0.031" (ratio) and "2:05" (clock).
+ * @type {Record<"exact" | "count" | "bytes" | "seconds" | "ratio" | "clock", (value: number) => string>}
  */
 export const format = {
   exact,
@@ -35,6 +35,7 @@ export const format = {
     value !== 0 && Math.abs(value) < 0.0009995 ? `${significant(value * 1e6)} µs`
       : value !== 0 && Math.abs(value) < 0.9995 ? `${significant(value * 1e3)} ms`
         : `${value < 100 ? Number(value.toFixed(2)) : Math.round(value)} s`,
+  ratio: (value) => (value < 1 ? value.toPrecision(2) : value.toFixed(1)),
   clock(seconds) { // like `clock_text` in incidents/debrief.py
     const whole = Math.abs(Math.round(seconds));
     return `${seconds < 0 && whole ? "−" : ""}${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, "0")}`;

@@ -132,7 +132,7 @@ function captionOf(frames, { run }, meta) {
   const first = runs.get(0)?.at(-1).total.rps;
   const values = { number: run + 1, load: meta.runs[run]?.label, rate: format.count(total.rps) };
   const speed = run && first
-    ? tr("Run {number} ({load}) handles {rate} requests per second overall, {ratio} times as many as run 1.", { ...values, ratio: (total.rps / first).toFixed(1) })
+    ? tr("Run {number} ({load}) handles {rate} requests per second overall, {ratio} times as many as run 1.", { ...values, ratio: format.ratio(total.rps / first) })
     : tr("Run {number} ({load}) handles {rate} requests per second overall.", values);
   const failed = errors > 0 && tr("Requests that failed: {count}.", { count: format.exact(errors) });
   return joinSentences([speed, failed, total.p50 > 0 && tr("Median latency is {latency}.", { latency: ms(total.p50) })]);

@@ -11,7 +11,7 @@ import { scale } from "./kit.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, withFaults } from "./node-labels.js";
 import { proxyCaption } from "./proxy-captions.js";
-import { poolChange, proxyNetwork, sentinelOpinions } from "./proxy-model.js";
+import { poolChange, proxyNetwork, sentinelOpinions, withEjections } from "./proxy-model.js";
 import { outcomeKey } from "./signs.js";
 import { writesTimeline } from "./timeline.js";
 import { tr, trc, trn } from "./translate.js";
@@ -162,7 +162,7 @@ export default {
       const earlier = recording.frames.findLast((frame) => frame.time <= time - RECENT_SECONDS) ?? recording.frames[0];
       const [counts, before] = [state, earlier.state].map((each) => countsOf(each, isReading));
       const frames = recording.frames.filter((frame) => frame.time <= time);
-      return { state, now, events, frames, isReading, counts, before, opinions: sentinelOpinions(events, time) };
+      return { state: withEjections(state, events), now, events, frames, isReading, counts, before, opinions: sentinelOpinions(events, time) };
     }
 
     update(first);

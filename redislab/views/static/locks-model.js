@@ -162,7 +162,7 @@ function trouble({ workers, servers, master }, past, now) {
     const names = { workers: joinList(holders.map(({ name }) => name)) };
     return joinSentences([
       holders.length > 2 ? tr("Three holders: {workers} each believe they have the lock.", names) : tr("Two holders: {workers} each believe they have the lock.", names),
-      stale ? tr("Nobody tells {worker} that its key is gone.", { worker: stale.name }) : tr("Nobody tells the old holder that its key is gone."),
+      stale ? tr("Nobody tells {worker} that its key is gone.", { worker: stale.name }) : "",
     ]);
   }
   if (server?.state !== "running") return tr("{master} doesn't answer, so nobody can acquire the lock.", { master });

@@ -128,7 +128,7 @@ const PROXY_TROUBLE = [
   ({ down, out }) => down && out.length > 1
     && tr("{conditions}. The clients of a proxy that doesn't answer can't reach any shard.", { conditions: conditions(out) }),
   ({ down }) => down
-    && tr("{condition}. The shards still have their data, but that proxy's clients can't reach it.", { condition: conditions([down]) }),
+    && tr("{condition}, so its clients can't reach any shard.", { condition: conditions([down]) }),
   ({ cutOff }) => cutOff
     && tr("The client is cut off from {proxy}, so its requests there time out.", { proxy: cutOff.name }),
 ];
@@ -140,14 +140,12 @@ const proxyTrouble = ({ state: { proxies, shards, cuts } }) => firstMatch(PROXY_
   cutOff: proxies.find(({ name }) => isCut(cuts, "client", name)),
 });
 
-/** @type {Table<import("./proxy-model.js").PoolChange & {isAutomatic?: boolean, misses: string, stale?: Record<string, string>}, string>} */
+/** @type {Table<import("./proxy-model.js").PoolChange & {misses: string, stale?: Record<string, string>}, string>} */
 const POOL_CHANGE = [
   ({ action, stale }) => action === "returned" && stale
     && tr("{shard} is back on the ring, where {key} is still “{old}”. The last SET went to {other}, where it's “{value}”.", stale),
-  ({ action, shard, isAutomatic }) => action === "returned" && isAutomatic
-    && tr("{shard} is back on the ring.", { shard }),
   ({ action, shard }) => action === "returned"
-    && tr("{shard} is back on the ring, without whatever was written to its stand-ins.", { shard }),
+    && tr("{shard} is back on the ring.", { shard }),
   ({ settings, misses }) => settings
     && joinSentences([tr("The change to {settings} remapped keys but moved no data.", { settings }), misses]),
   ({ action, shard, misses }) => action === "added"
@@ -164,10 +162,18 @@ function staleKey({ followed = {}, written = {} }, shard) {
   return undefined;
 }
 
+/** @type {(state: State) => string} Explains a typed GET that has missed its key's latest SET, whatever led to that. */
+function staleRead(state) {
+  const stale = Object.entries(state.routes ?? {})
+    .map(([key, shard]) => staleKey({ ...state, written: { [key]: state.written?.[key] ?? shard } }, shard))
+    .find(Boolean);
+  return stale ? tr("A read of {key} goes to {shard}, where it's “{old}”. The last SET went to {other}, where it's “{value}”.", stale) : "";
+}
+
 /** @type {(change: import("./proxy-model.js").PoolChange, moment: Moment) => string} */
 function describeChange(change, { state, isReading }) {
   const misses = isReading ? tr("A read of such a key misses if its new shard has no copy.") : "";
-  return firstMatch(POOL_CHANGE, { ...change, isAutomatic: state.result?.is_automatic, misses, stale: staleKey(state, change.shard) }) ?? "";
+  return firstMatch(POOL_CHANGE, { ...change, misses, stale: staleKey(state, change.shard) }) ?? "";
 }
 
 /** @type {(event: import("./proxy-model.js").LabEvent, change: import("./proxy-model.js").PoolChange & {time: number}) => boolean} */
@@ -195,7 +201,8 @@ function ringChange(moment) {
   const settledAt = frames.findLast((frame, at) => at < lastOpen && !frame.state.result?.is_open)?.time ?? (later ? Infinity : last?.time ?? 0);
   const remapping = changes.findLast(({ action, time }) => action !== "returned" && time >= settledAt);
   const described = [...new Set([later ? undefined : last, remapping])].map((change) => (change ? describeChange(change, moment) : ""));
-  return joinSentences([later || !last ? proxyReturn(moment) : "", ...described]);
+  const isStaleNamed = !later && last?.action === "returned" && staleKey(state, last.shard);
+  return joinSentences([later || !last ? proxyReturn(moment) : "", ...described, isStaleNamed ? "" : staleRead(state)]);
 }
 
 /** @type {(moment: Moment) => string} "" unless the latest fault or repair has brought a proxy back. */

@@ -1,6 +1,7 @@
 // Turns a frame of the proxy or stack view into the nodes and links of a network picture (network.js).
 //
 //   poolChange(event) -> what an event did to a shard
+//   withEjections(state, events) -> the frame's state, with the ejections that it doesn't have yet
 //   sentinelOpinions(events, frameTime) -> what each Sentinel has concluded about a master
 //   proxyNetwork(moment) -> {nodes, links, cuts, layout}
 
@@ -91,6 +92,20 @@ export function poolChange({ kind, detail }) {
   if (word === "added" || word === "removed") return { action: word, shard };
   if (/\b(distribution=(?!'random)|(hash|hash_tag|weights)=)/.test(detail)) return { action: "rehashed", shard: "", settings: detail.replaceAll("'", "") };
   return word === "at" ? { action: "repointed", shard, master } : null;
+}
+
+/**
+ * A proxy ejects a shard between two frames, and the time axis marks that at once.
+ *
+ * @type {(state: State, events: LabEvent[]) => State}
+ */
+export function withEjections(state, events) {
+  const shards = state.shards.map((shard) => {
+    const own = events.filter((event) => /^(eject|return)$/.test(event.kind) && poolChange(event)?.shard === shard.name);
+    const ejecting = state.proxies.filter(({ name }) => own.findLast(({ node }) => node === name)?.kind === "eject");
+    return { ...shard, ejected: [...new Set([...shard.ejected, ...ejecting.map(({ name }) => name)])] };
+  });
+  return { ...state, shards };
 }
 
 /**

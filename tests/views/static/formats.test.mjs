@@ -13,6 +13,7 @@ test("a number changes its unit where it would round to the next one", () => {
   assert.deepEqual([0, 1023, 1023.5, 1536, 2 ** 20, 3 * 2 ** 30, 2 ** 50].map(format.bytes), ["0 B", "1,023 B", "1 KiB", "1.5 KiB", "1 MiB", "3 GiB", "1,024 TiB"]);
   assert.deepEqual([0, 0.000_25, 0.000_999_6, 0.25, 0.9996, 12.345_6, 100.6].map(format.seconds), ["0 s", "250 µs", "1 ms", "250 ms", "1 s", "12.35 s", "101 s"]);
   assert.deepEqual([0, -0.4, 59.6, 65, -125].map(format.clock), ["0:00", "0:00", "1:00", "1:05", "−2:05"]);
+  assert.deepEqual([0.0031, 0.25, 1, 12.34].map(format.ratio), ["0.0031", "0.25", "1.0", "12.3"]);
 });
 
 test("ticks are round, and include the top", () => {

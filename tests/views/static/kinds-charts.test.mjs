@@ -89,7 +89,7 @@ const cache = (state, options) => mount("eviction", [CACHE, { ...CACHE, ...state
 test("eviction says why the cache does what it does", () => each([
   [{}, /fills up\.$/, ""], [{ is_full: true }, /pushes out/, ""], [{ is_full: undefined, evicted: 1 }, /pushes out/, ""], [{ up: false }, /isn't serving/, "bad"], [{ scan_left: 5 }, /once each\.$/, ""],
   [{ rejected: 1 }, /too low/, "bad"], [{ is_full: true, control_values: { policy: "noeviction" } }, /frees nothing/, "bad"], [{ rejected: 1, control_values: { policy: "volatile-lru", room: 100 } }, /only keys with a TTL/, "bad"],
-  [{ scan_result: { before: null } }, /empty cache/, ""], [{ is_full: true, scan_result: { before: 80, lowest: 65 } }, /fell from 80% to 65%/, "bad"], [{ scan_result: { before: 80, lowest: 66 } }, /never fell/, "good"],
+  [{ scan_result: { before: null } }, /first read/, ""], [{ is_full: true, scan_result: { before: 80, lowest: 65 } }, /fell from 80% to 65%/, "bad"], [{ scan_result: { before: 80, lowest: 66 } }, /never fell/, "good"],
 ], async (state, caption, verdict) => {
   const view = await cache(state);
   match(view.caption, caption);

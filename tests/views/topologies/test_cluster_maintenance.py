@@ -116,6 +116,21 @@ def test_stop_button_also_interrupts_a_typed_reshard(view):
 
 @pytest.mark.end_to_end
 @pytest.mark.node
+def test_typed_reshard_has_one_caption_until_it_ends(view):
+    target = view.lab.id_of("redis-4")
+    line = f"--cluster reshard redis-1 --cluster-from all --cluster-to {target} --cluster-slots 30"
+    with closing(CaptionReader()) as captions:
+        view.take({"type": "cli", "node": "redis-2", "line": f"{line} --cluster-yes"})
+        shown = []
+        while not shown or "is moving" in shown[-1]:
+            view.watch.run_for(0.007)
+            shown.append(captions.read(view)[0])
+    assert len(shown) > 5
+    assert f"redis-4 now has {Facts(view).members['redis-4'].count} slots" in shown[-1]
+
+
+@pytest.mark.end_to_end
+@pytest.mark.node
 @pytest.mark.parametrize("victim", sweep([None, "redis-1", "redis-4"], always=[None, "redis-1"]))
 def test_captions_are_true_through_an_interruption(view, victim):
     with closing(CaptionReader()) as captions:
