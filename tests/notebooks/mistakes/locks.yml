@@ -387,5 +387,5 @@
           seen.add(token)
           return is_new and fence(row, token)
       check_read_fence(claim)
-    says: No job gets through
+    says: calls share no Python variable or lock
     exhaustive: true

@@ -70,10 +70,12 @@
   - code: |
       from time import sleep
       def place_order(r):
-          r.set("order", "paid")
-          for _ in range(100):
-              sleep(0.1)
-              if r.wait(3, 1) == 3:
+          r.set("order:1", "paid")
+          offset = r.info("replication")["master_repl_offset"]
+          for _ in range(20):
+              sleep(0.25)
+              info = r.info("replication")
+              if sum(info[f"slave{n}"]["offset"] >= offset for n in range(info["connected_slaves"])) == 3:
                   return
           raise TimeoutError
       check_order(place_order)
