@@ -82,4 +82,4 @@
           raise TimeoutError
       check_failover(fail_over)
     right: true
-    misjudged: true
+    exhaustive: true
