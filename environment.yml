@@ -10,14 +10,14 @@ dependencies:
   - python=3.15
   - pip
   - nodejs=26
-  - redis-server=7.0.12
+  - redis-server=7.0.12 # the book follows Redis 7.0
   - pip:
       # what the package needs
       - chardet==7.9.0
       - fakeredis==2.42.1
-      - filelock==4.7.0
+      - filelock==4.8.0
       - markdown-it-py==3.0.0
-      - mdit-py-plugins==0.8.0
+      - mdit-py-plugins==0.9.0
       - redis==8.2.1
       - sortedcontainers==2.4.0
       # fast

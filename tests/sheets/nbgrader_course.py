@@ -13,7 +13,7 @@ from pathlib import Path
 from tests.conventions.source_files import ROOT
 from tests.installs import pip_packages
 
-PACKAGES = ("nbgrader==0.9.6", "alembic==1.20.1", "Mako==1.4.3", "RapidFuzz==4.0.1")
+PACKAGES = ("nbgrader==0.9.6", "alembic==1.21.0", "Mako==1.4.6", "RapidFuzz==4.1.0")
 NBGRADER = pip_packages("nbgrader", "--no-deps", *PACKAGES)
 
 
