@@ -22,7 +22,7 @@ useStyle("partition.css");
  *
  * @type {() => Map<string, string>}
  */
-const pageAnswers = () => (/** @type {any} */ (window).redislabAnswers ??= new Map());
+const pageAnswers = () => (/** @type {any} */ (globalThis).redislabAnswers ??= new Map());
 
 /**
  * Derive a partition's outcome from its sides, like `expected_answers` in partition_rules.py.
