@@ -329,7 +329,6 @@ def check_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page
 def test_edits_survive_a_removed_cell_a_second_tab_and_a_refusing_storage(reader, tmp_path):
     stored = json.dumps({"code": {"code_of_an_older_edition()": "<b>my work</b>"}})
     page = open_with_storage(reader, stored)
-    assert "no longer" in page.run("return document.querySelector('.lab-orphans p').textContent")
     shown = page.run("return document.querySelector('.lab-orphans pre').textContent")
     assert shown == "<b>my work</b>"
     page.browser.find_element("css selector", ".lab-orphans summary").send_keys(Keys.ENTER)

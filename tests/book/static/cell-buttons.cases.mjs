@@ -315,6 +315,14 @@ test("edits that have lost their cell are listed until they are discarded", asyn
   assert.deepEqual([texts(".lab-orphans"), stored().code], [[], { "a = 1": "has a cell" }]);
 });
 
+test("another version of some code names its exercise or section", async () => {
+  const headed = EXERCISE.replace("</a>", '</a><h3>2. Wait<a class="headerlink">#</a></h3>');
+  const code = { "1 answer task": "one", "2 answer old-task": "two", "1 a = 1": "three", "answer removed": "four" };
+  await open(`<section id="setup"><h2>Setup</h2>${PAIR}</section>${headed}`, { code });
+  assert.deepEqual(texts(".lab-orphans p"), ["2. Wait", "2. Wait", "Setup", "A cell that has changed or is no longer in this lesson"]);
+  assert.deepEqual(all(".lab-orphans a").map((link) => link.getAttribute("href")), ["#task", "#task", "#setup"]);
+});
+
 test("the downloaded notebook has the reader's code to the letter, dollar signs included", async (context) => {
   const edit = "re.sub('a$', '$&', '$$ $` $1')";
   await open(cell("a", "a = 1") + cell("b", "b = 2") + cell("s", "s = 3", "tag_hide-cell"), { code: { "a = 1": edit, "s = 3": "s = '$&'" } });
