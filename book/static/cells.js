@@ -292,8 +292,8 @@
       ? document.getElementById(own.replace("answer ", ""))
       : cells.find((cell) => cell.place === own)?.element;
     const section = element?.closest("section");
-    if (!section) return tr("A cell that has changed or is no longer in this lesson");
-    const heading = section.querySelector("h1, h2, h3, h4, h5, h6").cloneNode(true);
+    const heading = section?.querySelector("h1, h2, h3, h4, h5, h6")?.cloneNode(true);
+    if (!heading) return tr("A cell that has changed or is no longer in this lesson");
     heading.querySelector(".headerlink")?.remove();
     return make("a", { href: `#${section.id}` }, heading.textContent);
   }
