@@ -11,6 +11,8 @@ from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, cast
 
+from redis.exceptions import ClusterDownError
+
 from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm
 from redislab.labs.core.refusals import translated_refusal
@@ -310,7 +312,11 @@ def writer_controls(view: LabView[Any], find_hint: str) -> list[Control]:
             raise translated_refusal(
                 ValueError, tr_noop("No client has written yet. Start a client first.")
             )
-        watch().find_lost()
+        try:
+            watch().find_lost()
+        except ClusterDownError as error:  # its message is for programmers
+            reason = tr_noop("The cluster is down, so the writes can't be checked yet.")
+            raise translated_refusal(RuntimeError, reason) from error
 
     start_hint = tr("It writes {rate:g} times a second", rate=WRITE_RATE)
     return [
