@@ -260,8 +260,8 @@ class PartitionWatch(ScriptedLabWatch):
         if last.outcome is None:
             return
         lost = self._newly_lost_writes()
-        last.total = len(lost)
-        last.lost = [str(each) for each in lost[:LOST_WRITES_SHOWN]]
+        last.total += len(lost)  # a round can be healed more than once
+        last.lost = [*(last.lost or ()), *map(str, lost)][:LOST_WRITES_SHOWN]
         self._publish_rounds()
 
     def advance_time(self, seconds: float) -> None:

@@ -115,6 +115,7 @@ def test_consecutive_partitions_report_separate_losses():
         watch = PartitionWatch(lab)
         first = watch.split()
         watch.heal()
+        watch.heal()  # which must not forget the losses
         watch.put("A", *EVEN_SPLIT_SIDE)
         second = watch.split()
         watch.heal()
