@@ -15,6 +15,15 @@ def test_every_other_load_falls_short_of_the_rate_in_the_question():
         assert each["rate"] * each["network_ms"] / 1000 < each["clients"]
 
 
+def test_a_run_is_labeled_with_its_payload_only_if_it_sends_one():
+    with SingleLab(work=Work()) as lab:
+        dashboard = BenchmarkDashboard.of(lab, seconds=0.001)
+        for test in ("SET", "INCR"):
+            dashboard.start(test, clients=1, payload=64)
+    labels = [run["label"] for run in dashboard.recording.meta["runs"]]
+    assert labels == ["SET, 1 client, 64 bytes", "INCR, 1 client"]
+
+
 def test_a_short_run_has_enough_frames_for_a_curve():
     with SingleLab(work=Work()) as lab:
         dashboard = BenchmarkDashboard.of(lab, seconds=0.004)
