@@ -151,7 +151,8 @@ function trouble({ workers, servers, master }, past, now) {
   const server = servers.find(({ name }) => name === master);
   const owner = ownerOn(server, now);
   const holders = workers.filter(({ holds }) => holds);
-  const stale = holders.find((worker) => isStale(worker, owner, now));
+  // Right after a failover, the last look at the master is from when it was a replica.
+  const stale = server?.is_master === false ? undefined : holders.find((worker) => isStale(worker, owner, now));
   // The others go on taking turns, which is all one step of the story.
   if (stale?.state === "paused" && server?.state === "running") {
     return past.some(({ time, node, kind }) => kind === "acquire" && node !== stale.name && time > (stale.since ?? 0))
