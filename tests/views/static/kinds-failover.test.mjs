@@ -204,7 +204,7 @@ test("a recorded partition stays hidden until it is predicted, and then grades t
 test("a recorded partition's answers are stored like predictions, and count on the next visit", async () => {
   const shared = /** @type {any} */ (globalThis);
   const stored = new Map();
-  document.addEventListener("redislab:answer", (/** @type {any} */ { detail }) => stored.set(detail, shared.redislabAnswers.get(detail)));
+  shared.document.addEventListener("redislab:answer", (/** @type {any} */ { detail }) => stored.set(detail, shared.redislabAnswers.get(detail)));
   answerSideB(await partition([PLAYED]));
   const cases = [[[...stored], ["✓ side B", "✗ side A, not side B"]], [[...stored.keys()].map((key) => [key, "damaged"]), []]];
   await each(cases, async (answers, results) => {
