@@ -340,7 +340,7 @@
           assert not lab_client.keys()
 
       check_test(test_coupon)
-    says: accepts a coupon twice
+    says: doesn't pass on correct code
   - code: |
       def test_coupon(lab_client, cold_cache):
           db = {}
