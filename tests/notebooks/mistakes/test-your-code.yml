@@ -438,7 +438,7 @@
           assert accepted == ["A", "B"]
       check_test(test_coupon)
     right: true
-    exhaustive: true
+    misjudged: true
   - code: |
       # The second call gets another database.
       def test_coupon_works_once(lab_client, cold_cache):
