@@ -231,7 +231,7 @@ function troubleCaption({ name, follows, link, syncing, state: process }, state)
     return tr("{name} is trying to reconnect to {master}. Then it will send PSYNC to ask for what it missed.", { name, master: follows });
   }
   if (link === "up") return tr("{name} is cut off, but won't notice until repl-timeout runs out. It keeps answering reads from its own copy.", { name });
-  return tr("{name} has lost its connection, and can't reconnect while the link is cut. By default, it still answers reads from its own copy.", { name });
+  return tr("{name} has lost its connection, and can't reconnect while the link is cut. By default, it still answers reads.", { name });
 }
 
 /** @type {(outage: Outage) => string} */
