@@ -8,7 +8,7 @@ latency.
 
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import batched
 from typing import Any, Literal, Self
@@ -98,44 +98,57 @@ class ServerPair:
             times: The number of migrations, back and forth, to filter out noise from other
                 processes. The run with the median latency on the source is returned.
         """
-        source, target = self._labs
-        client: Any = source.client(socket_timeout=_TIMEOUT_SECONDS)
-        for words in _fill_commands(kind, elements):
-            client.execute_command(*words)
-        payload = len(client.dump(BIG_KEY_NAME))
-        runs = []
-        for _ in range(times):
-            timings = _time_migration(source, target)
-            runs.append(MigrationStall(self.world, kind, elements, payload, *timings))
-            source, target = target, source
-        source.client(socket_timeout=_TIMEOUT_SECONDS).unlink(BIG_KEY_NAME)
+        runs = self.move_in_turn(kind, [elements], times=times)
         return sorted(runs, key=lambda run: run.source)[times // 2]
 
+    def move_in_turn(
+        self, kind: ValueType, sizes: Iterable[int], *, times: int
+    ) -> list[MigrationStall]:
+        """Create one key of each size, and return the timings of all their migrations.
 
-def _time_migration(source_lab: SingleLab, target_lab: SingleLab) -> tuple[float, float, float]:
+        The keys take turns, and each goes back and forth, so it is filled only once.
+        """
+        source, target = self._labs
+        client: Any = source.client(socket_timeout=_TIMEOUT_SECONDS)
+        keys = {size: f"{BIG_KEY_NAME}:{size}" for size in sizes}
+        for size, key in keys.items():
+            for words in _fill_commands(kind, key, size):
+                client.execute_command(*words)
+        payloads = {size: len(client.dump(key)) for size, key in keys.items()}
+        runs = []
+        for _ in range(times):
+            for size, key in keys.items():
+                timings = _time_migration(source, target, key)
+                runs.append(MigrationStall(self.world, kind, size, payloads[size], *timings))
+            source, target = target, source
+        source.client(socket_timeout=_TIMEOUT_SECONDS).unlink(*keys.values())
+        return runs
+
+
+def _time_migration(
+    source_lab: SingleLab, target_lab: SingleLab, key: str
+) -> tuple[float, float, float]:
     """Return the duration of MIGRATE and the worst source and target latencies, in seconds."""
     client = source_lab.client(socket_timeout=_TIMEOUT_SECONDS)
     with _LatencyProbe(source_lab) as source, _LatencyProbe(target_lab) as target:
         time.sleep(_SETTLE_SECONDS)
         source.worst = target.worst = 0.0
         began = time.perf_counter()
-        client.migrate(
-            target_lab.node.host, target_lab.node.port, BIG_KEY_NAME, 0, _TIMEOUT_SECONDS * 1000
-        )
+        client.migrate(target_lab.node.host, target_lab.node.port, key, 0, _TIMEOUT_SECONDS * 1000)
         took = time.perf_counter() - began
         time.sleep(_SETTLE_SECONDS)
     return took, source.worst, target.worst
 
 
-def _fill_commands(kind: ValueType, elements: int) -> Iterator[list[Any]]:
+def _fill_commands(kind: ValueType, key: str, elements: int) -> Iterator[list[Any]]:
     """Yield the commands that create the key."""
     for numbers in batched(range(elements), _ELEMENTS_PER_COMMAND, strict=False):
         names = [f"{number:0{ELEMENT_BYTES}d}" for number in numbers]
         if kind == "list":
-            yield ["RPUSH", BIG_KEY_NAME, *names]
+            yield ["RPUSH", key, *names]
         else:
             scored = [word for pair in zip(numbers, names, strict=True) for word in pair]
-            yield ["ZADD", BIG_KEY_NAME, *scored]
+            yield ["ZADD", key, *scored]
 
 
 class _LatencyProbe:

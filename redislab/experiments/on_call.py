@@ -97,6 +97,7 @@ class Site:
         lab: A lab with one Redis server.
         speed: How many times faster than the lab's clock the site lives, to shorten runs in real
             time. The durations that its methods take and return are on the site's clock.
+        warm: False starts the site with an empty cache instead.
 
     Attributes:
         app: The application.
@@ -105,7 +106,7 @@ class Site:
         cache_back_at: The lab time at which the cache came back; None before `lose_cache`.
     """
 
-    def __init__(self, lab: Lab, speed: float = 1) -> None:
+    def __init__(self, lab: Lab, speed: float = 1, *, warm: bool = True) -> None:
         require(require_number(speed, "speed") > 0, "speed must be above zero")
         self.settings = {name: initial for name, (initial, *_) in _SETTINGS.items()}
         self.changes: list[Change] = []
@@ -126,7 +127,8 @@ class Site:
         )
         # On a site that has been up for a while, the keys are of all ages.
         self._ttl_factors = (0.01, 1.0)
-        self.app.warm()
+        if warm:
+            self.app.warm()
         self._ttl_factors = (0.75, 1.25)
         self.app.start()
 

@@ -17,8 +17,9 @@ _ELECTION_TIMEOUT_SECONDS = 300.0
 # Long enough for one failover, and too short for a second attempt.
 _ISOLATION_SECONDS = 3.5
 # Sentinel demotes an old master about ten seconds after it can reach it again.
-_AFTER_HEALING_SECONDS = 13.0
+_AFTER_HEALING_SECONDS_MAX = 13.0
 _WRITES_PER_SECOND = 10
+_STEP_SECONDS = 0.5
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +58,7 @@ def measure_election(latency_seconds: float, *, seed: int = 0) -> Election:
     Raises:
         TimeoutError: No leader was elected within five minutes.
     """
-    with _small_lab(seed, sentinels=3, quorum=2) as lab:
+    with _small_lab(SentinelLab, seed, sentinels=3, quorum=2) as lab:
         names = {status.id: status.name for status in lab.snapshot().sentinels}
         for one, other in combinations(lab.sentinels, 2):
             lab.delay(one, other, latency_seconds)
@@ -82,7 +83,7 @@ def measure_election(latency_seconds: float, *, seed: int = 0) -> Election:
 
 def isolate_sentinels(count: int, quorum: int, *, seed: int = 0) -> dict[str, set[str]]:
     """Cut off a replica and `count` of five Sentinels, and return the events that each logs."""
-    with _small_lab(seed, sentinels=5, quorum=quorum) as lab:
+    with _small_lab(_RarelyPolledLab, seed, sentinels=5, quorum=quorum) as lab:
         isolated = [node.name for node in lab.sentinels[:count]]
         cut_at = lab.now
         lab.partition([lab.replicas[0], *isolated])
@@ -110,15 +111,29 @@ def measure_split_brain(
         lab.partition([lab.master, lab.sentinels[0], "client"])
         lab.run_for(seconds)
         lab.heal()
-        lab.run_for(_AFTER_HEALING_SECONDS)
+        _run_until_demoted(lab)
         writer.stop()
         lost = tuple(write.acknowledged - cut_at for write in writer.lost())
     refused = (write for write in writer.failed if "NOREPLICAS" in write.error)
     return SplitBrain(lost, tuple(write.sent - cut_at for write in refused))
 
 
-def _small_lab(seed: int, *, sentinels: int, quorum: int) -> SentinelLab:
-    return SentinelLab(
+class _RarelyPolledLab(SentinelLab):
+    """A lab that starts with fewer snapshots, which cost more than five idle Sentinels do."""
+
+    _ready_poll_seconds = 2.25  # the Sentinels find each other with their hellos, after two seconds
+
+
+def _run_until_demoted(lab: SentinelLab) -> None:
+    """Run the lab until the old master is demoted. The log costs far less than snapshots."""
+    for _ in range(round(_AFTER_HEALING_SECONDS_MAX / _STEP_SECONDS)):
+        lab.run_for(_STEP_SECONDS)
+        if _events(lab, "+convert-to-slave"):
+            return
+
+
+def _small_lab(kind: type[SentinelLab], seed: int, *, sentinels: int, quorum: int) -> SentinelLab:
+    return kind(
         "sim",
         seed=seed,
         replicas=1,

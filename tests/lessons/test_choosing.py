@@ -47,6 +47,25 @@ def test_experiment_passes_options_to_the_stack_and_bills_the_result(capsys):
 
 
 @pytest.mark.end_to_end
+def test_bill_is_final_before_the_old_master_is_demoted():
+    def bill_for_split(seconds_after):
+        bill = {}
+        options = {"bill": bill, "where": "sim", "seed": 7, "shards": 1}
+        with capstone.run_experiment("split", settle=True, **options) as lab:
+            lab.partition(["client", "proxy-1", "sentinel-1", "redis-1"])
+            lab.run_for(5)
+            lab.heal()
+            lab.run_for(seconds_after)
+        is_demoted = any(event.kind == "+convert-to-slave" for event in lab.events)
+        return bill["split"].errors, bill["split"].lost, is_demoted
+
+    errors, lost, is_demoted = bill_for_split(0)
+    assert lost >= 200
+    assert not is_demoted
+    assert bill_for_split(14) == (errors, lost, True)
+
+
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("victim", "share"), [("redis-1", 1 / 3), ("redis-4", 0)])
 def test_error_share_is_a_third_without_a_master_and_zero_without_a_replica(victim, share):
     with capstone.run_experiment("crash", bill={}, where="sim", seed=7) as lab:

@@ -84,7 +84,9 @@ def test_opening_of_maintenance_stands_still_once_the_new_server_has_come_and_go
     recording = maintenance.opening_view(1).recording
     *past, still = (frame.state for frame in recording.frames[: recording.meta["open"] + 1])
     slots = [x["slots"] for state in past for x in state["nodes"] if x["name"] == "redis-4"]
-    assert (slots[0], max(slots), slots[-1]) == (0, 500, 0)
+    assert (slots[0], max(slots), slots[-1]) == (0, 200, 0)
+    assert "redis-4" in {owner for state in past for _, _, owner in state["client"]["table"]}
+    assert recording.frames[-1].time < 20  # it doesn't wait long for the client's slot map
     assert (len(still["nodes"]), still["client"]["failed"], still["result"]["lost"]) == (3, 0, 0)
     assert "redis-4" not in {owner for _, _, owner in still["client"]["table"]}
     assert recording.meta["opening"] == {"growth": True, "omit": ["slots", "routine", "legend"]}

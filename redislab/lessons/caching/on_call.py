@@ -77,9 +77,8 @@ def queue_figure(seed: int) -> Figure:
 
     def draw(places: int) -> Outcome:
         with SingleLab(seed=seed) as lab:
-            site = Site(lab)
+            site = Site(lab, warm=False)
             site.execute(f"set queue {places}")
-            lab.cli("FLUSHALL")
             site.run(1.5)  # fills the queue
             lab.cli("FLUSHALL")
             shares = site.success_rates(14, step=2)

@@ -10,6 +10,7 @@ from redislab import StackLab
 from redislab.i18n import join_list, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.proxy.load import OutageImpact
+from redislab.labs.stack.snapshot import StackSnapshot
 from redislab.ring import Placement, Server
 from redislab.views import StackView, StatesView, Table, exercise, expect, require, vrrp
 
@@ -88,8 +89,8 @@ def run_experiment(
         bill: The results by title, to which this one is added.
         where: The world to run in.
         seed: The lab's seed.
-        settle: Whether to wait at the end until each shard has one master. Lost writes show only
-            once the old masters resync.
+        settle: Whether to wait at the end until the proxies use the new masters. Lost writes show
+            only once a proxy looks for them there.
         **options: Further arguments for `StackLab`.
     """
     # A reader's stored edit may have the title as it is displayed.
@@ -100,7 +101,7 @@ def run_experiment(
         began = lab.now
         yield lab
         if settle:
-            lab.wait_until(lambda state: state.settled, timeout=90, every=1)
+            lab.wait_until(_is_routing_final, timeout=90, every=1)
         writer.stop()
         bill[title] = impact = writer.outage_impact(began)
     print(
@@ -293,6 +294,19 @@ def check_rescue(node: str, command: str, move_to: str | None = None) -> str:
 def _stack(world: WorldName, seed: int, **options: Any) -> StackLab:
     """Start a stack with the lesson's timeouts."""
     return StackLab(world, seed=seed, down_after_ms=2000, failover_timeout_ms=10_000, **options)
+
+
+def _is_routing_final(state: StackSnapshot) -> bool:
+    """Return whether all Sentinels and proxies agree on each master, with no failover under way.
+
+    An old master is demoted only some ten seconds later, but no write reaches it meanwhile.
+    """
+    return len(state.holders) == 1 and all(
+        shard.group.agreed
+        and set(shard.targets.values()) == {shard.group.master_name}
+        and not any(each.s_down or each.o_down or each.failover for each in shard.group.sentinels)
+        for shard in state.shards
+    )
 
 
 def _outage_seconds(impact: OutageImpact) -> float:

@@ -29,14 +29,17 @@ _Steps = Iterable[tuple[str, str]]
 """Pairs of a node's name and a command, as `send_commands` takes them."""
 
 _REDIRECTS_MAX = 5
-_OPENING_SLOTS = 500
+# The opening waits until the client reloads its slot map, which it does at every fifth MOVED. With
+# other numbers here, that can take minutes.
+_OPENING_SLOTS = 200
+_OPENING_WRITES_PER_SECOND = 80
 
 
 def opening_view(seed: int) -> ClusterView:
     """Record a server that joins, takes slots, returns them and leaves, while a client writes."""
     config = {"cluster-allow-replica-migration": "no"}  # or the emptied master becomes a replica
     with ClusterLab(replicas=0, seed=seed, config=config) as stage:
-        view = view_with_writer(stage, rate=40)
+        view = view_with_writer(stage, rate=_OPENING_WRITES_PER_SECOND)
         (writer,) = stage.writers
         watch, fourth = view.watch, "redis-4"
 
@@ -72,9 +75,9 @@ def time_big_keys(world: WorldName) -> list[MigrationStall]:
 
     # Other programs only ever add time. So the sizes are far apart, they take turns, and the
     # fastest move of each counts.
-    sizes = [8000, 40_000, 200_000] if world == "redis" else [800, 4000, 20_000]
+    sizes = [10_000, 30_000, 100_000] if world == "redis" else [800, 4000, 20_000]
     with ServerPair(world, own_process=True) as pair:
-        runs = [pair.move("sorted set", size) for size in sizes * 3]
+        runs = pair.move_in_turn("sorted set", sizes, times=3)
     return [
         min((run for run in runs if run.elements == size), key=lambda run: run.took)
         for size in sizes
