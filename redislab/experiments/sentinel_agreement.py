@@ -58,7 +58,7 @@ def measure_election(latency_seconds: float, *, seed: int = 0) -> Election:
     Raises:
         TimeoutError: No leader was elected within five minutes.
     """
-    with _small_lab(SentinelLab, seed, sentinels=3, quorum=2) as lab:
+    with _small_lab(seed, sentinels=3, quorum=2) as lab:
         names = {status.id: status.name for status in lab.snapshot().sentinels}
         for one, other in combinations(lab.sentinels, 2):
             lab.delay(one, other, latency_seconds)
@@ -83,7 +83,7 @@ def measure_election(latency_seconds: float, *, seed: int = 0) -> Election:
 
 def isolate_sentinels(count: int, quorum: int, *, seed: int = 0) -> dict[str, set[str]]:
     """Cut off a replica and `count` of five Sentinels, and return the events that each logs."""
-    with _small_lab(_RarelyPolledLab, seed, sentinels=5, quorum=quorum) as lab:
+    with _small_lab(seed, sentinels=5, quorum=quorum) as lab:
         isolated = [node.name for node in lab.sentinels[:count]]
         cut_at = lab.now
         lab.partition([lab.replicas[0], *isolated])
@@ -118,12 +118,6 @@ def measure_split_brain(
     return SplitBrain(lost, tuple(write.sent - cut_at for write in refused))
 
 
-class _RarelyPolledLab(SentinelLab):
-    """A lab that starts with fewer snapshots, which cost more than five idle Sentinels do."""
-
-    _ready_poll_seconds = 2.25  # the Sentinels find each other with their hellos, after two seconds
-
-
 def _run_until_demoted(lab: SentinelLab) -> None:
     """Run the lab until the old master is demoted. The log costs far less than snapshots."""
     for _ in range(round(_AFTER_HEALING_SECONDS_MAX / _STEP_SECONDS)):
@@ -132,8 +126,8 @@ def _run_until_demoted(lab: SentinelLab) -> None:
             return
 
 
-def _small_lab(kind: type[SentinelLab], seed: int, *, sentinels: int, quorum: int) -> SentinelLab:
-    return kind(
+def _small_lab(seed: int, *, sentinels: int, quorum: int) -> SentinelLab:
+    return SentinelLab(
         "sim",
         seed=seed,
         replicas=1,
