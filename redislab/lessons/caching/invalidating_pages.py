@@ -184,7 +184,8 @@ def check_sale(start_sale: Callable[..., Any]) -> str:
     with SingleLab() as lab:
         for minimum in (25, 40, 50, 500):
             _SaleTrial(lab, start_sale).run(minimum)
-        _check_other_writer(lab, start_sale)
+        for minimum in (25, 50):  # at 50, only the other writer brings the kitchen into the sale
+            _check_other_writer(lab, start_sale, minimum)
     return tr("Every category that changed got a new version after the commit, and no other did.")
 
 
@@ -340,16 +341,16 @@ def _explain(request: _Comparison, page: str, problem: str) -> str:
     return join_sentences([result, problem])
 
 
-def _check_other_writer(lab: SingleLab, start_sale: Callable[..., Any]) -> None:
-    """Add $100 to every price before each step of a sale in turn, and require that it stays."""
-    cache = lab.client(decode_responses=True)
+def _check_other_writer(lab: SingleLab, start_sale: Callable[..., Any], minimum: int) -> None:
+    """Let another writer in before each step of a sale in turn, and check prices and versions."""
+    cache, admin = lab.client(decode_responses=True), lab.client(decode_responses=True)
     for step in count():
-        db, steps = open_shop(), count()
-        with before_each_step(cache, db, partial(_raise_prices_at_step, db, step, steps)):
-            start_sale(cache, db, 25)
-        if next(steps) <= step:
+        writer = _OtherWriter(admin, step)
+        with before_each_step(cache, writer.db, writer.take_turn):
+            start_sale(cache, writer.db, minimum)
+        if not writer.pages:
             return
-        prices = dict(db.execute("SELECT id, price FROM products"))
+        prices = dict(writer.db.execute("SELECT id, price FROM products"))
         require(
             all(prices[number] >= price + 95 for number, *_, price in PRODUCTS),
             tr(
@@ -357,12 +358,43 @@ def _check_other_writer(lab: SingleLab, start_sale: Callable[..., Any]) -> None:
                 "update. Let the UPDATE compute the new price, or lock the rows first."
             ),
         )
+        for category, page in _prices_by_category(writer.db).items():
+            require(
+                page == writer.pages[category]
+                or admin.get(f"version:{category}") != writer.version,
+                tr(
+                    "Another writer raised a price in {category} after your SELECT, so the sale "
+                    "changed it too, and the page stayed stale. Ask the UPDATE which rows it "
+                    "changed, or lock the rows first.",
+                    category=category,
+                ),
+            )
 
 
-def _raise_prices_at_step(db: Any, step: int, steps: Iterator[int]) -> None:
-    if not db.in_transaction and next(steps) == step:  # a transaction makes other writers wait
-        with db:
-            db.execute("UPDATE products SET price = price + 100")
+class _OtherWriter:
+    """Adds $100 to every price at one step, after which customers cache the new pages."""
+
+    version = "raised"  # of those pages
+
+    def __init__(self, cache: Any, step: int) -> None:
+        self._cache, self._step, self._steps = cache, step, count()
+        self.db = open_shop()
+        self.pages: dict[str, list[int]] = {}
+
+    def take_turn(self) -> None:
+        """Raise the prices if this is the step. A transaction makes other writers wait."""
+        if not self.db.in_transaction and next(self._steps) == self._step:
+            with self.db:
+                self.db.execute("UPDATE products SET price = price + 100")
+            self.pages = _prices_by_category(self.db)
+            self._cache.mset({f"version:{category}": self.version for category in self.pages})
+
+
+def _prices_by_category(db: Any) -> dict[str, list[int]]:
+    found: dict[str, list[int]] = {}
+    for category, price in db.execute("SELECT category, price FROM products ORDER BY id"):
+        found.setdefault(category, []).append(price)
+    return found
 
 
 class _SaleTrial:
@@ -372,7 +404,7 @@ class _SaleTrial:
         self._function, self._db, self._tokens = start_sale, open_shop(), count()
         self._cache: Any = lab.client(decode_responses=True)
         self._admin: Any = lab.client(decode_responses=True)
-        self._committed = self._prices()
+        self._committed = _prices_by_category(self._db)
         self._pages: dict[tuple[str, str], list[int]] = {}  # by category and version
 
     def run(self, minimum: int) -> None:
@@ -385,13 +417,13 @@ class _SaleTrial:
             self._admin.delete(*(f"version:{category}" for category in self._committed))
 
     def _hold_sale(self, minimum: int) -> None:
-        before, versions = self._prices(), self._visit()
+        before, versions = _prices_by_category(self._db), self._visit()
         earlier = set(self._pages)
         with before_each_step(self._cache, self._db, self._visit):
             self._function(self._cache, self._db, minimum)
         require(not self._db.in_transaction, tr("The update was never committed."))
         require(
-            self._prices()
+            _prices_by_category(self._db)
             == {
                 category: [each - 5 if each >= minimum else each for each in page]
                 for category, page in before.items()
@@ -420,7 +452,7 @@ class _SaleTrial:
     def _visit(self) -> dict[str, str]:
         """Cache each category's page unless its version has one, and return the versions."""
         if not self._db.in_transaction:
-            self._committed = self._prices()
+            self._committed = _prices_by_category(self._db)
         versions = {}
         for category, page in self._committed.items():
             token = f"token{next(self._tokens)}"
@@ -428,9 +460,3 @@ class _SaleTrial:
             self._pages.setdefault((category, version), page)
             versions[category] = version
         return versions
-
-    def _prices(self) -> dict[str, list[int]]:
-        found: dict[str, list[int]] = {}
-        for category, price in self._db.execute("SELECT category, price FROM products ORDER BY id"):
-            found.setdefault(category, []).append(price)
-        return found

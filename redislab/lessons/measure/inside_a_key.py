@@ -271,7 +271,7 @@ def check_store(store_value: Callable[[Pipeline, int, bytes], object]) -> str:
             stored() & (first | second) == second,
             tr(
                 "New values didn't replace the old ones. The key and the field must follow from "
-                "the user ID alone."
+                "the user ID alone, and the command must overwrite a field that exists."
             ),
         )
     return tr("Each value costs {cost:.0f} bytes, in {keys} hashes.", cost=cost, keys=len(keys))

@@ -245,14 +245,17 @@ def check_down(is_down: Callable[[list[int]], object]) -> str:
         tr("A dead master has missed six scrapes or more, and you don't page."),
     )
     for period in (4, 3, 2):
-        require(
-            all(pages(([0] * (period - 1) + [1]) * 8)),
-            tr(
-                "A master answers one scrape in {period}, and your alert is off at least some of "
-                "the time. Look at the whole window.",
-                period=period,
-            ),
-        )
+        values = ([0] * (period - 1) + [1]) * 8
+        for start, is_on in enumerate(pages(values)):
+            require(
+                is_on,
+                tr(
+                    "A master answers one scrape in {period}, and your alert is off for {window}. "
+                    "What tells this window from a restart?",
+                    period=period,
+                    window=values[start : start + 8],
+                ),
+            )
     return tr("Restarts are quiet, and dead or flapping masters are not.")
 
 

@@ -277,7 +277,8 @@ def check_order(place: Callable[[redis.Redis], object]) -> str:
                 any(reached[index] for index in cut_off),
                 tr(
                     "With the machine {where} cut off, you returned as if it had the order. Ask "
-                    "the master how many replicas have confirmed it, and check the answer.",
+                    "the master how many replicas have confirmed it, and check the answer. "
+                    "How many does it take to be sure of both machines?",
                     where=where,
                 ),
             )

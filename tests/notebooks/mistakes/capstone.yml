@@ -49,6 +49,33 @@
                   for line in servers]
       check_script(reconfigure)
     says: keys go to the wrong shard
+  - code: |
+      import re
+
+      LINE = re.compile(r"(?P<address>\S+):(?P<weight>\d+)(?:\s+(?P<name>\S+))?")
+      def reconfigure(servers, shard, address):
+          def updated(line):
+              parts = LINE.fullmatch(line.strip())
+              name = parts["name"] or parts["address"]
+              if name != shard:
+                  return line
+              return f"{address}:{parts['weight']} {name}"
+
+          return list(map(updated, servers))
+      check_script(reconfigure)
+    right: true
+    exhaustive: true
+  - code: |
+      def reconfigure(servers, shard, address):
+          lines = []
+          for line in servers:
+              if shard in line:
+                  line = address + ":" + line.rsplit(":", 1)[1]
+              lines.append(line)
+          return lines
+      check_script(reconfigure)
+    says: After shard-1 fails over
+    exhaustive: true
 3:
   - code: check_rescue("redis-4", "REPLICAOF NO ONE")
     says: who reconfigures the proxy

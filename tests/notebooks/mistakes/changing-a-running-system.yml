@@ -18,6 +18,26 @@
   - code: |
       check_ready(lambda info: info["loading"] == 0 and info.get("master_link_status") != "down")
     right: true
+  - code: |
+      def is_ready(info):
+          match info:
+              case {"loading": 1}:
+                  return False
+              case {"role": "master"} | {"master_link_status": "up"}:
+                  return True
+              case _:
+                  return False
+      check_ready(is_ready)
+    right: true
+    exhaustive: true
+  - code: |
+      def is_ready(info):
+          if info.get("loading") == "1":
+              return False
+          return info["role"] == "master" or info.get("master_link_status") == "up"
+      check_ready(is_ready)
+    says: master that is still loading
+    exhaustive: true
 2:
   - code: |
       def first_range(line):
@@ -54,6 +74,31 @@
           return command
       check_slots(with_partition)
     right: true
+  - code: |
+      from re import fullmatch
+      def slots_command(line):
+          found = [fullmatch(r"(\d+)(?:-(\d+))?", word) for word in line.split()[8:]]
+          if not found or not all(found):
+              return None
+          pairs = (f"{slots[1]} {slots[2] or slots[1]}" for slots in found)
+          return "CLUSTER ADDSLOTSRANGE " + " ".join(pairs)
+      check_slots(slots_command)
+    right: true
+    exhaustive: true
+  - code: |
+      def slots_command(line):
+          words = line.split()[8:]
+          if any("->-" in word for word in words):
+              return None
+          numbers = []
+          for word in words:
+              if not word.startswith("["):
+                  parts = word.split("-")
+                  numbers += [parts[0], parts[-1]]
+          return "CLUSTER ADDSLOTSRANGE " + " ".join(numbers)
+      check_slots(slots_command)
+    says: was moving (-<-)
+    exhaustive: true
 3:
   - code: |
       check_nat({"cluster-announce-ip": "203.0.113.7", "cluster-announce-port": 30001})

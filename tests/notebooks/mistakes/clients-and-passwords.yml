@@ -88,6 +88,29 @@
       check_visit_counter(record_visit, count_visits)
     says: Each call stands for another process
     misjudged: true
+  - code: |
+      RECORD = """
+      if redis.call('SETNX', KEYS[1], 1) == 1 then
+        redis.call('INCR', KEYS[2])
+      end
+      return 1
+      """
+      def record_visit(r, visit_id):
+          r.eval(RECORD, 2, f"visit:seen:{visit_id}", "visit:total")
+      def count_visits(r):
+          return int(r.get("visit:total") or 0)
+      check_visit_counter(record_visit, count_visits)
+    right: true
+    exhaustive: true
+  - code: |
+      def record_visit(r, visit_id):
+          if r.set(f"seen:{visit_id}", 1, nx=True):
+              r.incr("visits")
+      def count_visits(r):
+          return int(r.get("visits") or 0)
+      check_visit_counter(record_visit, count_visits)
+    says: 1 instead of 2
+    exhaustive: true
 2:
   - code: |
       import time
@@ -175,3 +198,33 @@
       check_retry_loop(set_with_retry)
     right: true
     misjudged: true
+  - code: |
+      from time import monotonic, sleep
+
+      from redis.exceptions import RedisError
+      def set_with_retry(r, key, value):
+          deadline = monotonic() + 30
+          while True:
+              try:
+                  return r.set(key, value)
+              except RedisError:
+                  if monotonic() >= deadline:
+                      raise
+              sleep(0.5)
+      check_retry_loop(set_with_retry)
+    right: true
+    exhaustive: true
+  - code: |
+      import time
+
+      import redis
+      def set_with_retry(r, key, value):
+          for attempt in range(5):
+              try:
+                  return r.set(key, value)
+              except redis.RedisError:
+                  time.sleep(2 ** attempt)
+          return r.set(key, value)  # a last try, which raises if it fails
+      check_retry_loop(set_with_retry)
+    says: Retry more often
+    exhaustive: true

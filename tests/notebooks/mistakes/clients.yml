@@ -32,6 +32,22 @@
     says: one SCAN call
   - code: 'check_count(lambda cluster: 137)'
     says: 137 of 3500
+  - code: |
+      def count_items(cluster):
+          names = set()
+          for node in cluster.get_primaries():
+              server = cluster.get_redis_connection(node)
+              names.update(server.scan_iter(match="item:*", count=500))
+          return len(names)
+      check_count(count_items)
+    right: true
+    exhaustive: true
+  - code: |
+      def count_items(cluster):
+          return len(cluster.keys("item:*", target_nodes=cluster.ALL_NODES))
+      check_count(count_items)
+    right: true
+    exhaustive: true
 3:
   - code: 'check_retry(lambda cluster, name, data, sleep: cluster.set(name, data))'
     says: ConnectionError
@@ -131,3 +147,32 @@
       check_retry(set_with_retry)
     right: true
     misjudged: true
+  - code: |
+      from redis.exceptions import RedisClusterException, RedisError
+      def set_with_retry(cluster, name, data, sleep):
+          waited, pause = 0, 0.125
+          while True:
+              try:
+                  return cluster.set(name, data)
+              except (RedisError, RedisClusterException):
+                  if waited >= 10:
+                      raise
+              sleep(pause)
+              waited += pause
+              pause = min(pause * 2, 1)
+      check_retry(set_with_retry)
+    right: true
+    exhaustive: true
+  - code: |
+      from redis import exceptions
+      def set_with_retry(cluster, name, data, sleep):
+          for attempt in range(4):  # 4 times 2.5 seconds is 10 seconds
+              try:
+                  return cluster.set(name, data)
+              except (exceptions.RedisError, exceptions.RedisClusterException):
+                  if attempt < 3:
+                      sleep(2.5)
+          raise TimeoutError("the cluster is still down")
+      check_retry(set_with_retry)
+    right: true
+    exhaustive: true

@@ -18,6 +18,21 @@
       check_formula(lambda old, new: sum(h % old == h % new for h in range(old * new)) / (old * new))
     right: true
     exhaustive: true
+  - code: |
+      from statistics import fmean
+      def share_that_stays(old, new):
+          return fmean(h % old == h % new for h in range(old * new))
+      check_formula(share_that_stays)
+    right: true
+    exhaustive: true
+  - code: |
+      def share_that_stays(old, new):
+          if new % old == 0:
+              return old / new
+          return 1 / new
+      check_formula(share_that_stays)
+    says: From 4 to 6 nodes
+    exhaustive: true
 2:
   - code: check_flush(["cache-2"], ["cache-2"])
     says: With modulo, cache-1 serves

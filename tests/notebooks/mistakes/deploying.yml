@@ -54,6 +54,39 @@
           return fields.get("amount") if fields.get("currency") == "USD" else None
       check_decode(attempt)
     right: true
+  - code: |
+      from json import loads
+      from math import isfinite
+      def decode(text):
+          try:
+              data = loads(text)
+          except (TypeError, ValueError):
+              return None
+          match data:
+              case {"amount": amount, "currency": "USD"}:
+                  price = amount
+              case _:
+                  price = data
+          if type(price) in (int, float) and isfinite(price):
+              return price
+          return None
+      check_decode(decode)
+    right: true
+    exhaustive: true
+  - code: |
+      def decode(text):
+          try:
+              data = json.loads(text)
+          except (TypeError, ValueError):
+              return None
+          if type(data) is int:
+              return data
+          if isinstance(data, dict) and data.get("currency") == "USD":
+              return data["amount"]
+          return None
+      check_decode(decode)
+    says: raised KeyError
+    exhaustive: true
 2:
   - code: |
       def attempt(cache, db, product):
@@ -208,6 +241,25 @@
           cache.pipeline(transaction=False).delete(f"v1:price:{product}", f"v2:price:{product}").execute()
       check_job(attempt, read_v1, read_v2_warm)
     says: a command of its own
+  - code: |
+      def raise_price(cache, db, product):
+          with db:
+              db.execute("UPDATE products SET price = price + 5 WHERE id = ?",
+                         [product])
+          cache.unlink(f"v1:price:{product}")
+          cache.unlink(f"v2:price:{product}")
+      check_job(raise_price, read_v1, read_v2_warm)
+    right: true
+    exhaustive: true
+  - code: |
+      def raise_price(cache, db, product):
+          db.execute("UPDATE products SET price = price + 5 WHERE id = ?",
+                     [product])
+          db.commit()
+          cache.delete(price_key("v1", product), price_key("v2", product))
+      check_job(raise_price, read_v1, read_v2_warm)
+    says: a command of its own
+    exhaustive: true
 3:
   - code: |
       def attempt(cache, db, product):
@@ -418,3 +470,53 @@
       check_reader(read_v3_warm, read_v2, update)
     says: "in line 4: price = decode(old) if is_value(old) else query(db, product) If decode comes from another answer"
     misjudged: true
+  - code: |
+      from json import dumps, loads
+      from secrets import token_hex
+
+      PEEK = """
+      return {redis.call('GET', KEYS[1]) or '', redis.call('PEXPIRETIME', KEYS[1])}"""
+      STORE = """
+      if redis.call('GET', KEYS[1]) == ARGV[1] then
+          return redis.call('SET', KEYS[1], ARGV[2], ARGV[3], ARGV[4])
+      end"""
+      def read_v3_warm(cache, db, product):
+          key = price_key("v3", product)
+          text = cache.get(key)
+          if is_value(text):
+              return loads(text)["cents"] / 100
+
+          lease = "lease:" + token_hex(16)
+          granted = cache.set(key, lease, nx=True, ex=10)
+          if not granted and is_value(text := cache.get(key)):
+              return loads(text)["cents"] / 100
+
+          old, deadline = cache.eval(PEEK, 1, price_key("v2", product))
+          expiry = ("EX", TTL)
+          if old and is_value(old):
+              dollars = loads(old)["amount"]
+              if deadline > 0:
+                  expiry = ("PXAT", deadline)
+          else:
+              dollars = query(db, product)
+          if granted:
+              text = dumps({"cents": round(dollars * 100)})
+              cache.eval(STORE, 1, key, lease, text, *expiry)
+          return dollars
+      check_reader(read_v3_warm, read_v2, update)
+    right: true
+    exhaustive: true
+  - code: |
+      def read_v3_warm(cache, db, product):
+          old_key, key = price_key("v2", product), price_key("v3", product)
+          old = cache.get(old_key)
+
+          def load():
+              price = json.loads(old)["amount"] if is_value(old) else query(db, product)
+              return json.dumps({"cents": round(price * 100)})
+
+          text = cached(cache, key, load, expires_with=old_key)
+          return json.loads(text)["cents"] / 100
+      check_reader(read_v3_warm, read_v2, update)
+    says: take the lease before
+    exhaustive: true

@@ -96,3 +96,25 @@
 
       check_cleanup(delete_orphans)
     says: orphans are left
+  - code: |
+      from itertools import filterfalse
+      def delete_orphans(server, belongs_here):
+          cursor = None
+          while cursor != 0:
+              cursor, page = server.scan(cursor or 0, count=50)
+              if orphans := list(filterfalse(belongs_here, page)):
+                  server.unlink(*orphans)
+      check_cleanup(delete_orphans)
+    right: true
+    exhaustive: true
+  - code: |
+      def delete_orphans(server, belongs_here):
+          cursor, page = server.scan(0, count=50)
+          while cursor != 0:
+              for key in page:
+                  if not belongs_here(key):
+                      server.delete(key)
+              cursor, page = server.scan(cursor, count=50)
+      check_cleanup(delete_orphans)
+    says: orphans are left
+    exhaustive: true

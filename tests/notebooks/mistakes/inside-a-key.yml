@@ -27,3 +27,17 @@
   - code: |
       check_store(lambda r, user_id, value: r.hset(f"u:{user_id // 100}", value[-4:] + value[:1], value))
     says: didn't replace
+  - code: |
+      BUCKETS = 16
+      def store(r, user_id, value):
+          field, bucket = divmod(int(user_id), BUCKETS)
+          r.hset("u:%d" % bucket, mapping={field: value})
+      check_store(store)
+    right: true
+    exhaustive: true
+  - code: |
+      def store(r, user_id, value):
+          r.hsetnx(f"users:{user_id // 100}", user_id % 100, value)
+      check_store(store)
+    says: must overwrite a field
+    misjudged: true

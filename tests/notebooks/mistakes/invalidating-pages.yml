@@ -62,6 +62,24 @@
       check_key(page_key)
     says: meets the requests in another order
     misjudged: true
+  - code: |
+      from hashlib import sha256
+      from urllib.parse import urlencode
+
+      FIELDS = ("category", "currency", "page", "per_page")
+      def page_key(request):
+          encoded = urlencode([(name, request[name]) for name in FIELDS])
+          return "page:" + sha256(encoded.encode()).hexdigest()
+      check_key(page_key)
+    right: true
+    exhaustive: true
+  - code: |
+      def page_key(request):
+          offset = (int(request["page"]) - 1) * int(request["per_page"])
+          return f"page:{request['category']}:{request['currency']}:{offset}"
+      check_key(page_key)
+    says: differ in per_page
+    exhaustive: true
 2:
   - code: |
       def comparison_page(cache, db, first, second, currency):
@@ -253,6 +271,34 @@
       check_comparison(comparison_page)
     says: name the currency in the key
     misjudged: true
+  - code: |
+      from json import dumps
+      def comparison_page(cache, db, first, second, currency):
+          categories = (first, second)
+          versions = [current_version(cache, name) for name in categories]
+          key = "compare:" + dumps([categories, versions, currency, RATES[currency]])
+          if (page := cache.get(key)) is not None:
+              return page
+          page = "\n".join(render(db, name, currency) for name in categories)
+          cache.setex(key, 300, page)
+          return page
+      check_comparison(comparison_page)
+    right: true
+    exhaustive: true
+  - code: |
+      def comparison_key(cache, first, second, currency):
+          return (f"compare:{first}:{current_version(cache, first)}:"
+                  f"{second}:{current_version(cache, second)}:"
+                  f"{currency}:{RATES[currency]}")
+      def comparison_page(cache, db, first, second, currency):
+          page = cache.get(comparison_key(cache, first, second, currency))
+          if page is None:
+              page = render(db, first, currency) + " | " + render(db, second, currency)
+              cache.set(comparison_key(cache, first, second, currency), page, ex=300)
+          return page
+      check_comparison(comparison_page)
+    says: stored under the new version
+    exhaustive: true
 3:
   - code: |
       def start_sale(cache, db, minimum):
@@ -376,3 +422,30 @@
               cache.delete(f"version:{category}")
       check_sale(start_sale)
     right: true
+  - code: |
+      def start_sale(cache, db, minimum):
+          with db:
+              db.execute("BEGIN IMMEDIATE")
+              rows = db.execute("SELECT DISTINCT category FROM products "
+                                "WHERE price >= ?", (minimum,)).fetchall()
+              db.execute("UPDATE products SET price = price - 5 "
+                         "WHERE price >= ?", (minimum,))
+          pipe = cache.pipeline(transaction=False)
+          for row in rows:
+              pipe.delete("version:" + row[0])
+          pipe.execute()
+      check_sale(start_sale)
+    right: true
+    exhaustive: true
+  - code: |
+      def start_sale(cache, db, minimum):
+          rows = db.execute("SELECT DISTINCT category FROM products "
+                            "WHERE price >= ?", [minimum]).fetchall()
+          with db:
+              db.execute("UPDATE products SET price = price - 5 "
+                         "WHERE price >= ?", [minimum])
+          for (category,) in rows:
+              cache.delete(f"version:{category}")
+      check_sale(start_sale)
+    says: so the sale changed it too
+    misjudged: true

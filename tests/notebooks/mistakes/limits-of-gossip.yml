@@ -67,3 +67,17 @@
       check_split(key_for)
     says: in another order
     misjudged: true
+  - code: |
+      from zlib import crc32
+      def key_for(player):
+          part = crc32(str(player).encode()) % 16
+          return "scores:part-{:02d}".format(part)
+      check_split(key_for)
+    right: true
+    exhaustive: true
+  - code: |
+      def key_for(player):
+          return f"leaderboard:{hash(str(player)) % 16}"
+      check_split(key_for)
+    says: Another process would look
+    exhaustive: true

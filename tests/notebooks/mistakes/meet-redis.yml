@@ -57,3 +57,22 @@
       check_visit(visit)
     says: Each call stands for another process
     misjudged: true
+  - code: |
+      def visit(r, page, user):
+          key = "views-by-user:" + page
+          with r.pipeline() as pipe:
+              pipe.hincrby(key, user, 1)
+              pipe.hlen(key)
+              _, different = pipe.execute()
+          return different
+      check_visit(visit)
+    right: true
+    exhaustive: true
+  - code: |
+      def visit(r, page, user):
+          if r.sadd("seen", user):
+              r.incr(f"visitors:{page}")
+          return int(r.get(f"visitors:{page}") or 0)
+      check_visit(visit)
+    says: needs a key of its own
+    exhaustive: true

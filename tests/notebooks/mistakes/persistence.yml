@@ -24,6 +24,40 @@
   - code: |
       check_repair(lambda torn: torn[:torn.rindex(b"*3")])
     says: has the keys []
+  - code: |
+      from io import BytesIO
+      def skip_entry(file):
+          """Read one command or annotation, and say whether it was complete."""
+          header = file.readline()
+          if not header.endswith(b"\r\n"):
+              return False
+          if header.startswith(b"#"):
+              return True
+          for _ in range(int(header[1:])):
+              line = file.readline()
+              if not line.endswith(b"\r\n"):
+                  return False
+              size = int(line[1:]) + 2
+              if len(file.read(size)) < size:
+                  return False
+          return True
+      def repair(torn):
+          file = BytesIO(torn)
+          good = 0
+          while skip_entry(file):
+              good = file.tell()
+          return torn[:good]
+      check_repair(repair)
+    right: true
+    exhaustive: true
+  - code: |
+      def repair(torn):
+          if torn.endswith(b"\r\n"):  # the last command is complete
+              return torn
+          return torn[:torn.rfind(b"*")]
+      check_repair(repair)
+    says: still ends in an incomplete command
+    exhaustive: true
 2:
   - code: check_restore("yes", [])
     says: Which file did it load

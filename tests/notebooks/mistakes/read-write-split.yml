@@ -81,6 +81,28 @@
       check_order(place_order)
     right: true
     misjudged: true
+  - code: |
+      def place_order(r):
+          pipe = r.pipeline(transaction=False)
+          _, confirmed = pipe.set("order:1", "paid").wait(3, 200).execute()
+          tries = 1
+          while confirmed < 3:
+              if tries == 15:
+                  raise RuntimeError(f"only {confirmed} of 3 replicas confirmed")
+              confirmed = r.execute_command("WAIT", 3, 200)
+              tries += 1
+      check_order(place_order)
+    right: true
+    exhaustive: true
+  - code: |
+      def place_order(r):
+          r.set("order:1", "paid")
+          confirmed = r.wait(3, 1000)
+          if confirmed < 2:  # there are two machines
+              raise RuntimeError("the order has not reached both machines")
+      check_order(place_order)
+    says: to be sure of both machines
+    misjudged: true
 3:
   - code: check_stale_percent(39)
     says: first replica's share

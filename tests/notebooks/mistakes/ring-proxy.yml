@@ -55,6 +55,28 @@
       check_reader(lambda proxy, keys: list(read_names(proxy, keys)))
     right: true
     exhaustive: true
+  - code: |
+      from itertools import batched
+      def read_names(proxy, user_keys):
+          names = []
+          for batch in batched(user_keys, 25):
+              with proxy.pipeline(transaction=False) as pipe:
+                  for key in batch:
+                      pipe.hmget(key, ["name"])
+                  names.extend(name for (name,) in pipe.execute())
+          return names
+      check_reader(read_names)
+    right: true
+    exhaustive: true
+  - code: |
+      def read_names(proxy, user_keys):
+          pipe = proxy.pipeline()
+          for key in user_keys:
+              pipe.hget(key, "name")
+          return pipe.execute()
+      check_reader(read_names)
+    says: closed the connection
+    exhaustive: true
 3:
   - code: 'check_key_names(lambda user: (f"user:{user}:cart", f"user:{user}:seen"))'
     says: on different shards
@@ -75,4 +97,18 @@
   - code: |
       check_key_names(lambda user: [f"cart:{{{user}:user}}", f"seen:{{{user}:user}}"])
     right: true
+    exhaustive: true
+  - code: |
+      import hashlib
+      def keys_of(user):
+          tag = "{" + hashlib.sha1(str(user).encode()).hexdigest()[:12] + "}"
+          return tuple(f"{kind}:{user}:{tag}" for kind in ("cart", "seen"))
+      check_key_names(keys_of)
+    right: true
+    exhaustive: true
+  - code: |
+      def keys_of(user):
+          return f"{user}:cart", f"{user}:seen"
+      check_key_names(keys_of)
+    says: on different shards
     exhaustive: true

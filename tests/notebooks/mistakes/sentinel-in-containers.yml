@@ -14,6 +14,20 @@
   - code: |
       check_majority(lambda alive, dead, quorum: alive >= quorum and alive > dead)
     right: true
+  - code: |
+      def can_elect(alive, dead, quorum):
+          if alive < quorum:
+              return False
+          return alive > dead
+      check_majority(can_elect)
+    right: true
+    exhaustive: true
+  - code: |
+      def can_elect(alive, dead, quorum):
+          return alive >= max(quorum, (alive + dead) / 2)
+      check_majority(can_elect)
+    says: more than half
+    exhaustive: true
 2:
   - code: |
       check_sentinel_conf("sentinel monitor mymaster 198.51.100.1 6379 2")
@@ -143,4 +157,25 @@
           return pod.master if pod.master_up or resumes else None
       check_start_script(one_condition)
     right: true
+    exhaustive: true
+  - code: |
+      def start_script(pod):
+          was_master = pod.master == pod.name
+          match (was_master, bool(pod.master_up), bool(pod.others_up)):
+              case (False, True, _):
+                  return pod.master
+              case (True, _, False) if pod.has_data:
+                  return pod.name
+              case _:
+                  return None
+      check_start_script(start_script)
+    right: true
+    exhaustive: true
+  - code: |
+      def start_script(pod):
+          if pod.master == pod.name:
+              return pod.name if pod.has_data else None
+          return pod.master if pod.master_up else None
+      check_start_script(start_script)
+    says: older snapshot
     exhaustive: true

@@ -45,3 +45,16 @@
   - code: 'check_key_names(lambda customer, field: field + ":{c" + str(customer) + "}")'
     right: true
     exhaustive: true
+  - code: |
+      def key_name(customer, field):
+          tag = "{c%s}" % customer
+          return ":".join(["shop", field, tag])
+      check_key_names(key_name)
+    right: true
+    exhaustive: true
+  - code: |
+      def key_name(customer, field):
+          return f"{{shop{customer % 64}}}:customer:{customer}:{field}"
+      check_key_names(key_name)
+    says: narrower hash tag
+    exhaustive: true

@@ -83,3 +83,37 @@
       check_failover(fail_over)
     right: true
     exhaustive: true
+  - code: |
+      from time import sleep
+      def replication(client):
+          return client.info("replication")
+      def follow(client, host, port):
+          client.replicaof(host, port)
+          for _ in range(300):
+              if replication(client)["master_link_status"] == "up":
+                  return
+              sleep(0.1)
+          raise TimeoutError("the replica did not sync")
+      def fail_over(first, second, host, port):
+          ours, theirs = (replication(each)["slave_repl_offset"]
+                          for each in (first, second))
+          if theirs > ours:  # fetch the writes that only second has
+              address = second.connection_pool.connection_kwargs
+              second.replicaof("NO", "ONE")
+              follow(first, address["host"], address["port"])
+              while replication(first)["slave_repl_offset"] < theirs:
+                  sleep(0.1)
+          first.replicaof("NO", "ONE")
+          follow(second, host, port)
+      check_failover(fail_over)
+    right: true
+    exhaustive: true
+  - code: |
+      def fail_over(first, second, host, port):
+          first.execute_command("REPLICAOF", "NO", "ONE")
+          first.config_set("min-replicas-to-write", 0)  # until it has a replica
+          second.execute_command("REPLICAOF", host, port)
+          second.config_set("min-replicas-to-write", 1)
+      check_failover(fail_over)
+    says: Leave both
+    exhaustive: true
