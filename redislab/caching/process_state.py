@@ -6,8 +6,8 @@ and most classes and objects of libraries, exist once in a process and so remain
 
 import asyncio
 import builtins
-import gc
 from abc import ABCMeta
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import lru_cache
@@ -168,6 +168,11 @@ def _contents(holders: list[Any]) -> list[object]:
         found += getattr(holder, "__dict__", {}).values()
         if hasattr(holder, "cache_parameters"):
             found.append(holder.cache_info().currsize > 0)
-        elif not isinstance(holder, FunctionType | type):
-            found += gc.get_referents(holder)
+        elif isinstance(holder, CellType):
+            with suppress(ValueError):  # the variable has no value yet
+                found.append(holder.cell_contents)
+        elif isinstance(holder, dict):
+            found += [*holder, *holder.values()]
+        elif isinstance(holder, list | set | deque):
+            found += holder
     return found
