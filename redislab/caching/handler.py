@@ -152,7 +152,8 @@ class Handler:
         except asyncio.CancelledError as error:
             if call.task is None or call.task.cancelling():
                 raise
-            self._end(call, self._guard.raised(request.kind, error))
+            cause = _first_cancellation(error) if call.trace.has_crashed else error
+            self._end(call, self._guard.raised(request.kind, cause))
         except (Exception, SystemExit, EndlessLoopError) as error:
             self._end(call, self._guard.raised(request.kind, error))
         else:
@@ -241,6 +242,13 @@ class Handler:
         # Until the request ends, it may await the task and handle the error.
         if error is not None and request.ended is not None:
             self.background_failures.append((self._now(), self._guard.raised(request.kind, error)))
+
+
+def _first_cancellation(error: asyncio.CancelledError) -> asyncio.CancelledError:
+    """Return where a crash began, because a step in a `finally` block is canceled again."""
+    while isinstance(error.__context__, asyncio.CancelledError):
+        error = error.__context__
+    return error
 
 
 def _force_close(calls: list[_Call]) -> None:
