@@ -36,11 +36,19 @@ def new_process_per_call[**Arguments](
     @functools.wraps(checker)
     def check(*args: Any, **kwargs: Any) -> str:
         calls: deque[Callable[[], bool]] = deque(maxlen=_CALLS_KEPT)
-        isolate = functools.partial(_forgetful, on_call=calls.append)
+        had_state = False
+
+        def on_call(has_used_state: Callable[[], bool]) -> None:
+            nonlocal had_state
+            # Look at the previous call now, because a lock in a set is gone again by the end.
+            had_state = had_state or bool(calls and calls[-1]())
+            calls.append(has_used_state)
+
+        isolate = functools.partial(_forgetful, on_call=on_call)
         try:
             return checker(*map(isolate, args), **{key: isolate(kwargs[key]) for key in kwargs})
         except Exception as error:
-            if any(has_used_state() for has_used_state in calls):
+            if had_state or any(has_used_state() for has_used_state in calls):
                 error.add_note(
                     tr(
                         "Each call stands for another process, so calls share no Python variable "

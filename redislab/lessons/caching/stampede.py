@@ -323,6 +323,7 @@ def repeat_stampede(world: WorldName, seed: int, *strategies: Function) -> None:
 
 
 @exercise
+@new_process_per_call
 def check_never_wait(get: Function) -> str:
     """Check a read that refreshes in the background, under traffic, races and failures."""
     trial = overload.run_stampede(get, max_staleness=3.5)

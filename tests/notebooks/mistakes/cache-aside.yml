@@ -540,3 +540,76 @@
       check_marker(read, mark)
     says: returned a wrong value
     exhaustive: true
+  # Marked rows come from the primary, a miss takes a 30 s lease before the replica query, and one
+  # script fills or gives back only its own lease.
+  - code: |
+      from uuid import uuid4
+
+      SETTLE = """
+      if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
+      if #ARGV == 2 then
+          redis.call('SET', KEYS[1], ARGV[2], 'EX', 300)
+      else
+          redis.call('DEL', KEYS[1])
+      end
+      return 1
+      """
+
+
+      async def update_and_mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+
+
+      async def get_with_marker(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = "lease:" + uuid4().hex
+          if not await cache.set(key, lease, nx=True, px=30_000):
+              return await db.read(key)
+          try:
+              row = await db.read(key)
+          except Exception:
+              await cache.eval(SETTLE, 1, key, lease)
+              raise
+          to_store = [] if row is None else [row]
+          await cache.eval(SETTLE, 1, key, lease, *to_store)
+          return row
+
+
+      check_marker(get_with_marker, update_and_mark)
+    right: true
+    exhaustive: true
+  # It gives the lease back with a plain DEL, so a stalled reader whose query failed can delete a
+  # writer's marker, and the next reader caches the replica's old row.
+  - code: |
+      async def update_and_mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+
+
+      async def get_with_marker(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = None
+          try:
+              value = await db.read(key)
+          finally:
+              if granted and value is None:
+                  await cache.delete(key)
+          if granted and value is not None:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+
+
+      check_marker(get_with_marker, update_and_mark)
+    says: Can giving up a lease remove a marker?
+    exhaustive: true

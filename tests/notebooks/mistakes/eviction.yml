@@ -138,6 +138,33 @@
       check_export(lambda cache, query, key: cache.getex(key, ex=60) or query(key))
     says: a TTL, so they will expire
     misjudged: true
+  # It returns a cached value if there is one, and otherwise queries without storing anything.
+  - code: |
+      def read_product(cache, query, key):
+          match cache.mget([key]):
+              case [None]:
+                  return query(key)
+              case [cached]:
+                  return cached
+
+
+      check_export(read_product)
+    right: true
+    exhaustive: true
+  # It stores each scanned product with a short TTL, but under allkeys-lru those writes still evict
+  # the popular keys.
+  - code: |
+      def read_product(cache, query, key):
+          value = cache.get(key)
+          if value is None:
+              value = query(key)
+              cache.set(key, value, ex=30)  # soon gone again
+          return value
+
+
+      check_export(read_product)
+    says: What pushed them out?
+    exhaustive: true
 3:
   - code: check_memory(miss_ratio_curve(peak_trace).size_for(0.75))
     says: number of keys

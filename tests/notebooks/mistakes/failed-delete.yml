@@ -205,6 +205,35 @@
       check_relay(worker)
     says: long outage
     exhaustive: true
+  # One UNLINK removes the distinct keys, and only then are exactly the rows that were read removed.
+  - code: |
+      async def batch_relay(cache, db):
+          rows = await db.outbox()
+          key_of = {row.id: row.key for row in rows}
+          if key_of:
+              await cache.unlink(*sorted(set(key_of.values())))
+              await db.remove_from_outbox(*key_of)
+
+
+      check_relay(batch_relay)
+    right: true
+    exhaustive: true
+  # It reads the outbox again for the IDs, so a row that arrived meanwhile is removed without its
+  # delete.
+  - code: |
+      async def batch_relay(cache, db):
+          rows = await db.outbox()
+          if not rows:
+              return
+          keys = {row.key for row in rows}
+          await cache.delete(*keys)
+          done = [row.id for row in await db.outbox() if row.key in keys]
+          await db.remove_from_outbox(*done)
+
+
+      check_relay(batch_relay)
+    says: a read of tea returns $12
+    exhaustive: true
 2:
   - code: |
       async def overwrite(cache, change):
@@ -437,4 +466,39 @@
               end""", 1, change.key, change.position, change.value)
       check_apply(apply)
     says: went back
+    exhaustive: true
+  # The script compares positions as numbers and stores the value with its position only if it is
+  # newer.
+  - code: |
+      async def apply_change(cache, change):
+          script = """
+          local key, incoming, value = KEYS[1], ARGV[1], ARGV[2]
+          if redis.call('HEXISTS', key, 'version') == 1 then
+              local stored = redis.call('HGET', key, 'version')
+              if tonumber(incoming) <= tonumber(stored) then return 0 end
+          end
+          redis.call('HSET', key, 'version', incoming)
+          redis.call('HSET', key, 'value', value)
+          return 1
+          """
+          await cache.eval(script, 1, change.key, change.position, change.value)
+
+
+      check_apply(apply_change)
+    right: true
+    exhaustive: true
+  # It compares the positions as strings, so a late change 9 overwrites change 10.
+  - code: |
+      async def apply_change(cache, change):
+          script = """
+          local seen = redis.call('HGET', KEYS[1], 'position')
+          if not seen or ARGV[1] > seen then
+              redis.call('HSET', KEYS[1], 'position', ARGV[1], 'value', ARGV[2])
+          end
+          """
+          await cache.eval(script, 1, change.key, change.position, change.value)
+
+
+      check_apply(apply_change)
+    says: and as numbers?
     exhaustive: true

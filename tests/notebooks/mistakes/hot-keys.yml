@@ -182,6 +182,38 @@
       check_log_out(log_out)
     says: One session is a hash
     misjudged: true
+  # It scans in small steps and unlinks at most 40 keys per command, and sends no delete if there
+  # are no sessions.
+  - code: |
+      from itertools import batched
+
+
+      def log_out(client):
+          sessions = client.scan_iter(match="session:*", count=40)
+          for batch in batched(sessions, 40):
+              client.unlink(*batch)
+
+
+      check_log_out(log_out)
+    right: true
+    exhaustive: true
+  # It stops at the first empty batch instead of at cursor 0, so it misses sessions when they are
+  # few.
+  - code: |
+      def log_out(client):
+          cursor = 0
+          while True:
+              cursor, keys = client.scan(cursor, match="session:*", count=40)
+              if not keys:
+                  break
+              client.unlink(*keys)
+              if cursor == 0:
+                  break
+
+
+      check_log_out(log_out)
+    says: only complete when its cursor is 0
+    exhaustive: true
 3:
   - code: 'check_split(lambda customer: f"carts:{int(customer[2:]) % 100}")'
     says: has 20,000 fields
@@ -326,4 +358,31 @@
           return NAMES[crc32(customer.encode()) % len(NAMES)]
       check_split(cart_key)
     right: true
+    exhaustive: true
+  # A stable digest of the whole ID picks one of 128 hashes, with about 156 fields each.
+  - code: |
+      from hashlib import blake2b
+
+
+      def cart_key(customer):
+          first_byte = blake2b(customer.encode()).digest()[0]
+          return f"shop:carts:{first_byte % 128:02x}"
+
+
+      check_split(cart_key)
+    right: true
+    exhaustive: true
+  # Python's hash of a string differs between processes, so they compute different keys for one
+  # customer.
+  - code: |
+      def bucket_of(customer):
+          return abs(hash(customer)) % 200
+
+
+      def cart_key(customer):
+          return f"carts:{bucket_of(customer)}"
+
+
+      check_split(cart_key)
+    says: differs from process to process
     exhaustive: true

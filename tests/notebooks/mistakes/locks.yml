@@ -126,6 +126,45 @@
       check_watchdog(renew)
     says: renewed the next holder's
     exhaustive: true
+  # WATCH makes the EXPIRE run only if the lock has not changed since the owner was checked.
+  - code: |
+      from redis.exceptions import WatchError
+
+
+      async def renew(cache, db, owner):
+          async with cache.pipeline() as pipe:
+              try:
+                  await pipe.watch("lock")
+                  if await pipe.get("lock") != owner:
+                      return False
+                  pipe.multi()
+                  pipe.expire("lock", 2)
+                  (renewed,) = await pipe.execute()
+                  return bool(renewed)
+              except WatchError:
+                  return False
+
+
+      check_watchdog(renew)
+    right: true
+    exhaustive: true
+  # It gives EXPIRE milliseconds, so a renewed lock lasts 2,000 seconds instead of two.
+  - code: |
+      RENEW = """
+      if redis.call('GET', KEYS[1]) == ARGV[1] then
+          return redis.call('EXPIRE', KEYS[1], ARGV[2])
+      end
+      return 0
+      """
+
+
+      async def renew(cache, db, owner):
+          return await cache.eval(RENEW, 1, "lock", owner, 2000)
+
+
+      check_watchdog(renew)
+    says: After a renewal, PTTL says
+    exhaustive: true
 2:
   - code: |
       async def acquire_replicated(cache, db, owner):
@@ -284,6 +323,38 @@
       check_replicated(acquire_replicated)
     says: had expired by then
     exhaustive: true
+  # SET and WAIT share one connection in a pipeline, and an unconfirmed lock is released with
+  # compare-and-delete.
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          async with cache.pipeline(transaction=False) as pipe:
+              pipe.set("lock", owner, nx=True, ex=2)
+              pipe.wait(1, 100)
+              taken, copies = await pipe.execute()
+          if taken and copies == 0:
+              await release(cache, db, owner)
+              return False
+          return bool(taken)
+
+
+      check_replicated(acquire_replicated)
+    right: true
+    exhaustive: true
+  # It gives up with a plain DEL, which removes somebody else's lock if its own expired during a
+  # stall.
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          if not await cache.set("lock", owner, nx=True, px=2000):
+              return False
+          if await cache.wait(1, 100) >= 1:
+              return True
+          await cache.delete("lock")
+          return False
+
+
+      check_replicated(acquire_replicated)
+    says: deleted the next holder's lock
+    exhaustive: true
 3:
   - code: check_read_fence(fence)
     says: An update was lost after a failover
@@ -388,4 +459,28 @@
           return is_new and fence(row, token)
       check_read_fence(claim)
     says: calls share no Python variable or lock
+    exhaustive: true
+  # A read passes only with a token strictly above the highest seen, which the row then remembers.
+  - code: |
+      def claim(row, token):
+          highest = row.token
+          row.token = max(highest, token)
+          return token > highest
+
+
+      check_read_fence(claim)
+    right: true
+    exhaustive: true
+  # It refuses only a repeat of the latest token, so an older token gets through and lowers the
+  # fence.
+  - code: |
+      def claim(row, token):
+          if token == row.token:  # issued twice
+              return False
+          row.token = token
+          return True
+
+
+      check_read_fence(claim)
+    says: An update was lost after a restart
     exhaustive: true

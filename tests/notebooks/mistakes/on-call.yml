@@ -293,3 +293,52 @@
       check_self_healing(get)
     says: returned a wrong value
     exhaustive: true
+  # The query and the SET run in their own task, which asyncio.wait does not cancel when the request
+  # is canceled.
+  - code: |
+      from asyncio import create_task, wait
+
+      background = set()  # keeps the tasks alive
+
+
+      async def refill(cache, db, key):
+          value = await db.read(key)
+          await cache.set(key, value, ex=60)
+          return value
+
+
+      def forget(task):
+          background.discard(task)
+          if not task.cancelled():
+              task.exception()  # its request may have left
+
+
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is not None:
+              return value
+          task = create_task(refill(cache, db, key))
+          background.add(task)
+          task.add_done_callback(forget)
+          await wait([task])
+          return task.result()
+
+
+      check_self_healing(get)
+    right: true
+    exhaustive: true
+  # Only the query is shielded, so a canceled request still never reaches the SET.
+  - code: |
+      import asyncio
+
+
+      async def get(cache, db, key):
+          value = await cache.get(key)
+          if value is None:
+              value = await asyncio.shield(db.read(key))
+              await asyncio.shield(cache.set(key, value, ex=60))
+          return value
+
+
+      check_self_healing(get)
+    says: Does cache.set run when the answer comes late?
+    exhaustive: true

@@ -176,3 +176,31 @@
       check_flush(worker)
     says: One db.write raised an error
     misjudged: true
+  # It reads a batch without removing it, and trims each entry off the head only after saving it.
+  - code: |
+      async def safe_flush(cache, db):
+          while True:
+              batch = await cache.lrange("pending", 0, 49)
+              if not batch:
+                  return
+              for entry in batch:
+                  key, _, value = entry.partition("=")
+                  await db.write(key, value)
+                  await cache.ltrim("pending", 1, -1)
+
+
+      check_flush(safe_flush)
+    right: true
+    exhaustive: true
+  # LREM with count 0 also removes later equal entries, so the updates 12, 10, 12 leave 10 in the
+  # database.
+  - code: |
+      async def safe_flush(cache, db):
+          while entry := await cache.lindex("pending", 0):
+              await db.write(*entry.split("=", 1))
+              await cache.lrem("pending", 0, entry)
+
+
+      check_flush(safe_flush)
+    says: was acknowledged, but the database has $12
+    exhaustive: true

@@ -196,6 +196,52 @@
       check_bundle(buy_bundle)
     says: more than there were
     exhaustive: true
+  # One registered script checks every product before it takes any.
+  - code: |
+      TAKE_ALL = """
+      for _, key in ipairs(KEYS) do
+          if tonumber(redis.call('GET', key) or '0') <= 0 then return 0 end
+      end
+      for _, key in ipairs(KEYS) do
+          redis.call('INCRBY', key, -1)
+      end
+      return 1
+      """
+
+
+      async def buy_bundle(cache, first, second):
+          take_all = cache.register_script(TAKE_ALL)
+          return bool(await take_all(keys=[first, second]))
+
+
+      check_bundle(buy_bundle)
+    right: true
+    exhaustive: true
+  # It watches only the first product, so another bundle can take the last of the second one between
+  # the check and EXEC.
+  - code: |
+      from redis import WatchError
+
+
+      async def buy_bundle(cache, first, second):
+          async with cache.pipeline() as pipe:
+              while True:
+                  try:
+                      await pipe.watch(first)
+                      counts = await pipe.mget(first, second)
+                      if min(map(int, counts)) < 1:
+                          return False
+                      pipe.multi()
+                      pipe.decr(first).decr(second)
+                      await pipe.execute()
+                      return True
+                  except WatchError:
+                      continue
+
+
+      check_bundle(buy_bundle)
+    says: more than there were
+    exhaustive: true
 2:
   - code: |
       async def cancel(cache, order):
@@ -357,6 +403,49 @@
           await cache.transaction(give_back, "orders")
       check_cancel(cancel)
     says: the order is still there
+    exhaustive: true
+  # Under WATCH it removes the order and restocks in one transaction only if the order is still
+  # listed, and it keeps the idempotency key.
+  - code: |
+      from redis.exceptions import WatchError
+
+
+      async def cancel(cache, order):
+          while True:
+              async with cache.pipeline(transaction=True) as pipe:
+                  try:
+                      await pipe.watch("orders")
+                      if order not in await pipe.lrange("orders", 0, -1):
+                          return False
+                      pipe.multi()
+                      pipe.lrem("orders", 1, order)
+                      pipe.incr("stock")
+                      await pipe.execute()
+                      return True
+                  except WatchError:
+                      pass
+
+
+      check_cancel(cancel)
+    right: true
+    exhaustive: true
+  # It also deletes the idempotency key, so a late retry of the purchase places the order again.
+  - code: |
+      CANCEL = """
+      if redis.call('LREM', KEYS[2], 1, ARGV[1]) == 0 then return 0 end
+      redis.call('INCR', KEYS[1])
+      redis.call('DEL', KEYS[3])
+      return 1
+      """
+
+
+      async def cancel(cache, order):
+          keys = ["stock", "orders", f"done:{order}"]
+          return await cache.eval(CANCEL, 3, *keys, order) == 1
+
+
+      check_cancel(cancel)
+    says: would place the order again
     exhaustive: true
 3:
   - code: |
@@ -580,4 +669,71 @@
               return redis.call('EXPIRE', KEYS[1], 60)""", 1, key, request, now)
       check_sliding(allow_sliding)
     says: at 61 s was refused
+    exhaustive: true
+  # It reads the window under WATCH, accepts a known ID, and trims, adds and sets the TTL in one
+  # transaction.
+  - code: |
+      from redis.exceptions import WatchError
+
+      WINDOW, LIMIT = 60, 2
+
+
+      async def allow_sliding(cache, key, request, now):
+          async with cache.pipeline() as pipe:
+              while True:
+                  try:
+                      await pipe.watch(key)
+                      times = dict(await pipe.zrange(key, 0, -1, withscores=True))
+                      if str(request) in times:
+                          return True
+                      if sum(t > now - WINDOW for t in times.values()) >= LIMIT:
+                          return False
+                      pipe.multi()
+                      pipe.zremrangebyscore(key, "-inf", now - WINDOW)
+                      pipe.zadd(key, {request: now})
+                      pipe.expire(key, WINDOW + 1)
+                      await pipe.execute()
+                      return True
+                  except WatchError:
+                      continue
+
+
+      check_sliding(allow_sliding)
+    right: true
+    exhaustive: true
+  # It checks the count before it looks for the ID, so the retry of an allowed request is refused
+  # once the window is full.
+  - code: |
+      SLIDE = """
+      local now = tonumber(ARGV[2])
+      redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now - 60)
+      if redis.call('ZCARD', KEYS[1]) >= 2 then return 0 end
+      if redis.call('ZSCORE', KEYS[1], ARGV[1]) then return 1 end
+      redis.call('ZADD', KEYS[1], now, ARGV[1])
+      redis.call('EXPIRE', KEYS[1], 60)
+      return 1
+      """
+
+
+      async def allow_sliding(cache, key, request, now):
+          return await cache.eval(SLIDE, 1, key, request, now) == 1
+
+
+      check_sliding(allow_sliding)
+    says: one of the first two requests was refused
+    exhaustive: true
+  # A request that is exactly 60 seconds old may still count.
+  - code: |
+      SLIDE = """
+      redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', '(' .. (ARGV[2] - 60))
+      if redis.call('ZSCORE', KEYS[1], ARGV[1]) then return 1 end
+      if redis.call('ZCARD', KEYS[1]) >= 2 then return 0 end
+      redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])
+      redis.call('EXPIRE', KEYS[1], 61)
+      return 1
+      """
+      async def allow(cache, key, request, now):
+          return await cache.eval(SLIDE, 1, key, request, now) == 1
+      check_sliding(allow)
+    right: true
     exhaustive: true

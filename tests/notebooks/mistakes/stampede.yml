@@ -214,7 +214,7 @@
     right: true
     exhaustive: true
   - code: |
-      # A dict of tasks is enough, because the exercise doesn't ask for several processes.
+      # A dict of tasks covers only one process.
       tasks = {}
       async def read(cache, db, key):
           entry = await cache.get(key)
@@ -226,10 +226,10 @@
               tasks[key].add_done_callback(lambda _: tasks.pop(key))
           return value
       check_never_wait(read)
-    right: true
+    says: Each call stands for another process
     exhaustive: true
   - code: |
-      # An asyncio.Lock for each key is enough too.
+      # So does an asyncio.Lock for each key.
       locks = {}
       async def read(cache, db, key):
           entry = await cache.get(key)
@@ -244,7 +244,7 @@
               asyncio.create_task(work())
           return value
       check_never_wait(read)
-    right: true
+    says: Each call stands for another process
     exhaustive: true
   - code: |
       # The refreshes queue up at an asyncio.Lock.
@@ -261,7 +261,7 @@
               asyncio.create_task(work())
           return value
       check_never_wait(read)
-    says: Three expiries caused
+    says: Each call stands for another process
     exhaustive: true
   - code: |
       # A failed refresh stays in the dict.
@@ -278,7 +278,7 @@
               tasks[key] = asyncio.create_task(work())
           return value
       check_never_wait(read)
-    says: A refresh failed
+    says: Each call stands for another process
     exhaustive: true
   - code: |
       # The lock lasts ten seconds unless the refresh succeeds.
@@ -309,6 +309,64 @@
           return value
       check_never_wait(never_wait)
     says: returned a wrong value
+    misjudged: true
+  # A background task takes a two-second Redis lock and refreshes, so no read waits and a failed
+  # refresh is retried when the lock expires.
+  - code: |
+      from asyncio import create_task
+
+      background = set()
+
+
+      async def revalidate(cache, db, key):
+          if await cache.set(f"refreshing:{key}", "yes", nx=True, px=2000):
+              try:
+                  await refresh(cache, db, key)
+              except Exception as error:
+                  print("The refresh failed:", error)
+
+
+      async def never_wait(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              task = create_task(revalidate(cache, db, key))
+              background.add(task)  # keeps a reference until it ends
+              task.add_done_callback(background.discard)
+          return value
+
+
+      check_never_wait(never_wait)
+    right: true
+    exhaustive: true
+  # The lock is a Python set, so each application process sends its own query at every expiry.
+  - code: |
+      refreshing = set()
+
+
+      async def refresh_once(cache, db, key):
+          try:
+              await refresh(cache, db, key)
+          finally:
+              refreshing.discard(key)
+
+
+      async def never_wait(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              if key not in refreshing:
+                  refreshing.add(key)
+                  asyncio.create_task(refresh_once(cache, db, key))
+          return value
+
+
+      check_never_wait(never_wait)
+    says: Each call stands for another process
     misjudged: true
 2:
   - code: |
@@ -467,6 +525,38 @@
       check_insert(insert)
     says: One of your steps raised an error
     misjudged: true
+  # One script sets all the key's bits before the row is written, so a crash leaves at worst a false
+  # positive.
+  - code: |
+      SET_BITS = """
+      for i = 1, #ARGV do
+          redis.call('SETBIT', KEYS[1], ARGV[i], 1)
+      end
+      return #ARGV
+      """
+
+
+      async def insert(cache, db, key, value):
+          await cache.eval(SET_BITS, 1, "bloom", *positions(key))
+          await db.write(key, value)
+
+
+      check_insert(insert)
+    right: true
+    exhaustive: true
+  # It writes the row before the bits and relies on finally, which does not run when the process
+  # dies, so a crash leaves an unreadable row.
+  - code: |
+      async def insert(cache, db, key, value):
+          try:
+              await db.write(key, value)
+          finally:  # even if we crash
+              await add_to_filter(cache, [key])
+
+
+      check_insert(insert)
+    says: left a row that nobody can read
+    exhaustive: true
 3:
   - code: |
       import random
@@ -540,4 +630,37 @@
       import random
       check_ttl(lambda: int(random.gauss(2500, 400)))
     says: more than four seconds
+    exhaustive: true
+  # The TTL is at most 3.5 s, which leaves half a second for the reader, and the expiries spread
+  # over more than two seconds.
+  - code: |
+      from random import randrange
+
+      DEADLINE_MS, READER_MS, SPREAD_MS = 4000, 500, 2100
+
+
+      def ttl_ms():
+          return DEADLINE_MS - READER_MS - randrange(SPREAD_MS)
+
+
+      check_ttl(ttl_ms)
+    right: true
+    exhaustive: true
+  # It forgets the half second before the SET, so a price can be 4.5 s out of date.
+  - code: |
+      import random
+
+
+      def ttl_ms():
+          return random.randint(1500, 4000)
+
+
+      check_ttl(ttl_ms)
+    says: it only starts with the SET
+    exhaustive: true
+  # 100 keys at 50 queries a second need two seconds.
+  - code: |
+      import random
+      check_ttl(lambda: random.randint(1500, 3500))
+    right: true
     exhaustive: true

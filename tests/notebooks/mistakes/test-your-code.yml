@@ -300,6 +300,49 @@
       check_safe_price(safe_price)
     says: TimeoutError
     exhaustive: true
+  # The first Redis error ends all use of Redis for that call, and the database's price is returned.
+  - code: |
+      from contextlib import suppress
+
+      from redis.exceptions import RedisError
+
+
+      def safe_price(cache, db, product):
+          price = None
+          with suppress(RedisError):
+              price = cache.get(product)
+              if price is None:
+                  price = db[product]
+                  cache.set(product, price, px=4000)
+          return db[product] if price is None else price
+
+
+      check_safe_price(safe_price)
+    right: true
+    exhaustive: true
+  # It treats a failed GET as a miss and still tries the SET, so the user waits for an unreachable
+  # Redis twice.
+  - code: |
+      import redis
+
+
+      def safe_price(cache, db, product):
+          try:
+              price = cache.get(product)
+          except redis.RedisError:
+              price = None
+          if price is None:
+              price = db[product]
+              try:
+                  cache.set(product, price, ex=4)
+              except redis.RedisError:
+                  pass
+          return price
+
+
+      check_safe_price(safe_price)
+    says: waited for 2 commands
+    exhaustive: true
 2:
   - code: |
       # The line is counted from the top of the cell.
@@ -445,6 +488,45 @@
           assert redeem(lab_client, {}, "WELCOME")
           cold_cache()
           assert not redeem(lab_client, {}, "WELCOME")
+      check_test(test_coupon_works_once)
+    says: doesn't pass on correct code
+    exhaustive: true
+  # The first redemption never reaches the replica, the master dies, and the test counts how often
+  # the coupon was accepted.
+  - code: |
+      def redeem(cache, db, coupon):
+          return bool(cache.set(f"used:{coupon}", 1, nx=True))
+
+
+      def test_coupon_works_once(failover, partition, lab_client):
+          db, accepted = {}, []
+
+          def attempt():
+              accepted.append(bool(redeem(lab_client, db, "SPRING")))
+
+          with partition("replicas"):
+              attempt()
+              failover()
+          attempt()
+          assert accepted == [True, False], f"accepted {sum(accepted)} times"
+
+
+      check_test(test_coupon_works_once)
+    right: true
+    exhaustive: true
+  # The second attempt gets a new, empty db, so the test also fails on a correct redeem.
+  - code: |
+      def redeem(cache, db, coupon):
+          return bool(cache.set(f"used:{coupon}", 1, nx=True))
+
+
+      def test_coupon_works_once(lab_client, partition, failover):
+          with partition("replicas"):
+              assert redeem(lab_client, {}, "WELCOME")
+              failover()
+          assert not redeem(lab_client, {}, "WELCOME")
+
+
       check_test(test_coupon_works_once)
     says: doesn't pass on correct code
     exhaustive: true
@@ -734,4 +816,68 @@
           return value
       check_cold_cache(calm_get)
     says: while the first was running
+    misjudged: true
+  # A per-key lock with an owner and a two-second TTL lets one request query, and it is released as
+  # soon as that request ends.
+  - code: |
+      from asyncio import sleep
+      from uuid import uuid4
+
+      UNLOCK = """
+      if redis.call('GET', KEYS[1]) == ARGV[1] then
+          return redis.call('DEL', KEYS[1])
+      end
+      return 0
+      """
+
+
+      async def load(cache, db, key):
+          value = await cache.get(key)  # the last holder may have just finished
+          if value is None:
+              value = await db.read(key)
+              await cache.set(key, value, ex=60)
+          return value
+
+
+      async def calm_get(cache, db, key):
+          lock, owner = f"{key}:loading", uuid4().hex
+          while True:
+              value = await cache.get(key)
+              if value is not None:
+                  return value
+              if await cache.set(lock, owner, nx=True, px=2000):
+                  break
+              await sleep(0.03)
+          try:
+              return await load(cache, db, key)
+          finally:
+              await cache.eval(UNLOCK, 1, lock, owner)
+
+
+      check_cold_cache(calm_get)
+    right: true
+    exhaustive: true
+  # It takes the lock with SETNX and adds the TTL separately, so a crash between the two blocks the
+  # key forever.
+  - code: |
+      import asyncio
+
+
+      async def calm_get(cache, db, key):
+          while (value := await cache.get(key)) is None:
+              has_lock = await cache.setnx(f"lock:{key}", 1)
+              if has_lock:
+                  try:
+                      await cache.expire(f"lock:{key}", 1)
+                      value = await db.read(key)
+                      await cache.set(key, value, ex=60)
+                      return value
+                  finally:
+                      await cache.delete(f"lock:{key}")
+              await asyncio.sleep(0.05)
+          return value
+
+
+      check_cold_cache(calm_get)
+    says: (`await cache.expire(
     misjudged: true

@@ -121,6 +121,42 @@
       check_ttl(Bounded)
     says: 'With a key that expires, a read was stale'
     misjudged: true
+  # A copy's age counts from before its GET, and it is used for less than a second.
+  - code: |
+      from collections import namedtuple
+
+      Copy = namedtuple("Copy", "value asked_at")
+
+
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              started = now()
+              copy = self.copies.get(key)
+              if copy is not None and started - copy.asked_at < 0.9 * self.ttl:
+                  return copy.value
+              value = await fetch(key)
+              self.copies[key] = Copy(value, started)
+              return value
+
+
+      check_ttl(Bounded)
+    right: true
+    exhaustive: true
+  # It shortens the TTL for a margin but still counts from the end of the fill, so a late enough
+  # fill breaks the bound.
+  - code: |
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              value, expiry = self.copies.get(key, (None, 0))
+              if now() >= expiry:
+                  value = await fetch(key)
+                  self.copies[key] = value, now() + 0.75  # room for a slow fill
+              return value
+
+
+      check_ttl(Bounded)
+    says: How old is the value already
+    exhaustive: true
 2:
   - code: |
       class PerKey:
@@ -242,6 +278,70 @@
               self.counts[None] += 1
       check_guard(PerKey)
     right: true
+  # Each fill holds its own ticket, which only an invalidation of its key or a disconnect revokes.
+  - code: |
+      from collections import defaultdict
+
+
+      class PerKey:
+          def __init__(self):
+              self.copies = {}
+              self.tickets = defaultdict(set)
+
+          async def get(self, key, fetch):
+              if key in self.copies:
+                  return self.copies[key]
+              ticket = object()
+              self.tickets[key].add(ticket)
+              try:
+                  value = await fetch(key)
+                  if ticket in self.tickets[key]:
+                      self.copies[key] = value
+                  return value
+              finally:
+                  self.tickets[key].discard(ticket)
+
+          def on_invalidate(self, key):
+              self.tickets.pop(key, None)
+              self.copies.pop(key, None)
+
+          def on_disconnect(self):
+              self.tickets.clear()
+              self.copies.clear()
+
+
+      check_guard(PerKey)
+    right: true
+    exhaustive: true
+  # A disconnect resets the per-key counters, so a fill in flight that began at count 0 is still
+  # stored after it.
+  - code: |
+      class PerKey:
+          def __init__(self):
+              self.copies = {}
+              self.generations = {}
+
+          async def get(self, key, fetch):
+              if key in self.copies:
+                  return self.copies[key]
+              before = self.generations.get(key, 0)
+              value = await fetch(key)
+              if self.generations.get(key, 0) == before:
+                  self.copies[key] = value
+              return value
+
+          def on_invalidate(self, key):
+              self.generations[key] = self.generations.get(key, 0) + 1
+              self.copies.pop(key, None)
+
+          def on_disconnect(self):
+              self.generations.clear()
+              self.copies.clear()
+
+
+      check_guard(PerKey)
+    says: began before the disconnect
+    exhaustive: true
 3:
   - code: |
       class Trusting(Guarded):
@@ -360,3 +460,61 @@
               self.until = sent_at + 0.8
       check_heartbeat(Trusting)
     right: true
+  # A copy is used only before its key expires, and only if its GET or an answered PING was sent
+  # less than a second ago.
+  - code: |
+      from math import inf
+
+
+      class Trusting(Guarded):
+          confirmed = -inf  # when the last answered PING was sent
+
+          def usable(self, key):
+              if key not in self.copies:
+                  return False
+              _, asked_at, left = self.copies[key]
+              known_good = max(asked_at, self.confirmed)
+              return now() < min(known_good + 1, asked_at + left)
+
+          async def get(self, key, fetch):
+              if self.usable(key):
+                  return self.copies[key][0]
+              generation, asked_at = self.generation, now()
+              value, left = await fetch(key, with_ttl=True)
+              if generation == self.generation:
+                  self.copies[key] = (value, asked_at, left)
+              return value
+
+          def on_pong(self, sent_at):
+              self.confirmed = max(self.confirmed, sent_at)
+
+
+      check_heartbeat(Trusting)
+    right: true
+    exhaustive: true
+  # The heartbeat counts from the reply's arrival instead of the PING's sending, so a listener that
+  # lags keeps trusting stale copies.
+  - code: |
+      class Trusting(Guarded):
+          def __init__(self):
+              super().__init__()
+              self.last_pong = float("-inf")
+
+          async def get(self, key, fetch):
+              if key in self.copies and now() - self.last_pong < 1:
+                  value, expiry = self.copies[key]
+                  if now() < expiry:
+                      return value
+              before, started = self.generation, now()
+              value, left = await fetch(key, with_ttl=True)
+              if self.generation == before:
+                  self.copies[key] = value, started + left
+              return value
+
+          def on_pong(self, sent_at):
+              self.last_pong = now()
+
+
+      check_heartbeat(Trusting)
+    says: What does a late pong prove?
+    exhaustive: true
