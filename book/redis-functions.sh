@@ -3,7 +3,7 @@
 # Install this file as /etc/redis-functions.sh, and load it with `source`, which changes nothing.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=3.0.0.dev0+af42e393
+export REDIS_FUNCTIONS_VERSION=3.0.0+af42e393
 
 # ---- Reach a node ----
 
