@@ -63,7 +63,7 @@ def test_replicas_scale_reads_but_not_writes():
 
 def test_invalid_needs_and_unknown_names_are_rejected():
     assert choose(writes=np.int64(50)).needs["writes"] == 50
-    with pytest.raises(TypeError, match="unknown requirement 'write'.* did you mean 'writes"):
+    with pytest.raises(TypeError, match=r"unknown requirement 'write'.* did you mean 'writes"):
         choose(write=5)
     with pytest.raises(TypeError, match="writes must be a number of /s, not None"):
         choose(writes=None)
