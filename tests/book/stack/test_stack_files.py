@@ -73,6 +73,13 @@ def test_every_file_with_a_password_is_listed_and_not_world_readable():
     assert {INSTALL_TARGETS[name][0] for _, name in found} == {0o640}
 
 
+def test_the_guide_creates_the_file_that_a_server_needs_in_its_data_folder():
+    drop_in = stack_file_text("redis-server.override.conf")
+    [marker] = re.findall(r"(?m)^ExecStartPre=\+/usr/bin/test -e (\S+)$", drop_in)
+    assert f"\ndir {marker.rpartition('/')[0]}\n" in stack_file_text("redis.conf")
+    assert f"\ntouch {marker}\n" in DEPLOYMENT_GUIDE
+
+
 def test_a_crashed_server_stays_down_for_longer_than_a_failover_with_one_failed_election():
     def longest_s(setting):
         values = re.findall(rf"sentinel {setting} \S+ (\d+)", stack_file_text("sentinel.conf"))
