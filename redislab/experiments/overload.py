@@ -197,7 +197,6 @@ def run_avalanche(
     *,
     seconds: float = 6.0,
     max_staleness: float = 5.0,
-    quiet_seconds: float = 0.0,
 ) -> Outcome:
     """Cache 100 rows at once, then read them 300 times a second; the database can handle 80.
 
@@ -210,8 +209,6 @@ def run_avalanche(
         seed: The seed of the traffic, and in "sim" of the module `random`.
         seconds: The length of the run.
         max_staleness: The seconds by which a value may be out of date.
-        quiet_seconds: How much of the run passes before the first read. With plain cache-aside,
-            every read before the first expiry is a hit, so skipping those only saves time.
 
     Raises:
         ApplicationError: `get` never finishes, or fails during the warm-up.
@@ -222,11 +219,7 @@ def run_avalanche(
         app = Application(lab, get, _write_only, workload=workload, database=database)
         app.warm()
         _change_all_rows(app)
-        start = lab.now
-        if quiet_seconds:
-            app.advance(quiet_seconds)
-        app.run(seconds - quiet_seconds)
-        outcome = _evaluate(app, get, app.report(start), max_staleness)
+        outcome = _evaluate(app, get, app.run(seconds), max_staleness)
     if outcome.longest_queue > _QUEUE_LENGTH_MAX:
         problem = tr(
             "Up to {queries:,} queries were waiting for the database.",

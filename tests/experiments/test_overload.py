@@ -39,14 +39,6 @@ def test_caching_nothing_or_forever_fails(scenario, get, problem):
     assert problem in " ".join(scenario(get, seconds=1, max_staleness=0.25).problems)
 
 
-def test_quiet_start_of_an_avalanche_skips_only_hits():
-    full, short = (run_avalanche(caching_for(500), seconds=1, quiet_seconds=s) for s in (0, 0.5))
-    assert short.reads < 0.6 * full.reads
-    assert len(short.load) == len(full.load)
-    assert short.queries == pytest.approx(full.queries, rel=0.25)
-    assert short.load[0] == full.load[0] == 0
-
-
 def test_frequent_small_recomputations_fail_the_stampede():
     outcome = run_stampede(caching_for(50), query_seconds=0.001, seconds=1)
     assert outcome.problems == (f"One key caused {outcome.queries} queries in 1 s.",)

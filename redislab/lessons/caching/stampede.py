@@ -260,11 +260,7 @@ def jitter_figure(ttl: float, seed: int) -> Figure:
         def ttl_ms() -> int:
             return round(1000 * ttl * (1 + random.uniform(-percent, percent) / 100))
 
-        # No read reaches the database before the shortest TTL has run out, and that began
-        # a moment before the run, in the warm-up.
-        quiet = min(max(ttl * (1 - percent / 100) - 0.1, 0), 5)
-        get = _cache_aside(ttl_ms)
-        return overload.run_avalanche(get, "sim", seed, seconds=5, quiet_seconds=quiet)
+        return overload.run_avalanche(_cache_aside(ttl_ms), "sim", seed, seconds=5)
 
     def curve(percent: int) -> list[tuple[float, float]]:
         loads = enumerate(run_with(percent).load)
