@@ -126,6 +126,7 @@ export default {
     let shown = 0; // the number of the round, from 1
     let stoppedAfter = 0; // the round at whose end playback has stopped
     let drawnPanel = "";
+    let toldAnswers = "";
     /** @type {Map<number, Round["sides"]>} the sides that the reader is trying, by round */
     const tried = new Map();
     /** @type {boolean | null} */
@@ -144,6 +145,10 @@ export default {
       return roundOf(number).answers ?? (given.every(([, answer]) => recording.meta.choices.includes(answer)) ? Object.fromEntries(given) : null);
     }
     const isHidden = (/** @type {number} */ number) => roundOf(number).outcome !== null && !answersOf(number) && !watched.has(number);
+    /** @type {(state: State) => Answers | null} A live round that hasn't run needs answers of its own. */
+    const answersAt = ({ round, cut }) => (context.live && !roundOf(round).outcome && !cut ? roundOf(round).answers : answersOf(round));
+    /** @type {(state: State) => boolean} Whether the questions are open. The form and the caption must agree on this. */
+    const isAsking = (state) => !answersAt(state) && (roundOf(state.round).outcome ? isHidden(state.round) : !state.cut);
     const firstFrame = (/** @type {number} */ number) => Math.max(0, recording.frames.findIndex(({ state }) => state.round === number));
     const lastFrame = (/** @type {number} */ number) => recording.frames.findLastIndex(({ state }) => state.round === number);
     /** The frame before the cut, or the last one so far. */
@@ -174,9 +179,7 @@ export default {
     function drawPanel(state, hasEnded) {
       const { meta } = recording;
       const round = roundOf(shown);
-      // A live round that hasn't run needs answers of its own.
-      const answers = context.live && !round.outcome && !state.cut ? round.answers : answersOf(shown);
-      const isOpen = !answers && (round.outcome ? isHidden(shown) : !state.cut);
+      const [answers, isOpen] = [answersAt(state), isAsking(state)];
       // Redrawing would reset the reader's choices.
       const key = JSON.stringify([shown, meta.rounds.length, round, answers, isOpen, hasEnded]);
       if (key === drawnPanel) return;
@@ -220,7 +223,8 @@ export default {
         ? tr("{voters} Sentinels, quorum {quorum}, min-replicas-to-write {replicas}.", { voters, quorum, replicas: min_replicas })
         : tr("{voters} Sentinels, quorum {quorum}.", { voters, quorum });
       const isReconfigured = state.sentinels?.some((each) => each.state === "running" && (each.quorum !== quorum || each.others !== voters - 1));
-      return { caption: joinSentences([!isReconfigured && rules, tr("The network is about to be cut between sides A and B. First predict below what each side will do.")]) };
+      const request = isAsking(state) && tr("First predict below what each side will do.");
+      return { caption: joinSentences([!isReconfigured && rules, tr("The network is about to be cut between sides A and B."), request]) };
     }
 
     /** @param {Recording["frames"][0]} current @param {number} index @param {number} time */
@@ -248,6 +252,10 @@ export default {
       const { frames, meta } = grown;
       recording = grown;
       drawsTraffic = null;
+      // Answers change the captions of frames that the story has already covered.
+      const answered = JSON.stringify(meta.rounds?.map((/** @type {Round} */ { answers }) => answers));
+      if (answered !== toldAnswers) player.retell();
+      toldAnswers = answered;
       if (frames.length) timeline?.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: [], spans: meta.writes ?? [], frames, labelLanes: 0 });
     }
     update(first);

@@ -214,6 +214,19 @@ test("a recorded partition's answers are stored like predictions, and count on t
   });
 });
 
+test("a partition's caption asks for a prediction only while the questions are open", async () => {
+  const asks = (/** @type {any} */ view) => [/First predict/.test(view.seek(1).caption), view.all("select").length > 0];
+  const view = await partition([PLAYED]);
+  deepEqual(asks(view), [true, true]);
+  answerSideB(view);
+  deepEqual(asks(view), [false, false]);
+  games -= 1; // the same game, after a reload
+  deepEqual(asks(await partition([PLAYED])), [false, false]);
+  await each([[null, true], [{ quorum: "side B" }, false]], async (answers, isOpen) => {
+    deepEqual(asks(await partition([{ ...ROUND, answers }], { live: true })), [isOpen, isOpen]);
+  });
+});
+
 test("a live partition sends the answers, and closes its questions at the cut", async () => {
   const view = await partition([ROUND], { live: true }, { min_replicas: 1 });
   match(view.caption, /min-replicas-to-write 1\./);
