@@ -19,6 +19,7 @@ from redislab.labs.lab import Lab
 from redislab.labs.prompt.line import CliError, find_node, parse_line
 from redislab.labs.prompt.sessions import INTERRUPT, CliEntry, CliSessions, command_words
 from redislab.views.core.controls import well_formed
+from redislab.views.core.manager_output import error_lines, is_manager_output
 from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.suggestions import Suggestion, Ticks, is_possible
 
@@ -262,6 +263,8 @@ class Prompt:
         fields = _non_ascii_note(entry, is_redis_cli=is_redis_cli)
         if not is_redis_cli and entry.reply and entry.reply.startswith("Error: "):
             fields["reply"] = tr("Error: {reason}", reason=entry.reply.removeprefix("Error: "))
+        if is_redis_cli and is_manager_output(entry):
+            fields["error_lines"] = [*error_lines(entry.reply or "")]
         return fields
 
     def _prompts(self) -> dict[str, str]:

@@ -11,6 +11,7 @@ import { tr } from "./translate.js";
  * @property {string} line
  * @property {string | null} reply
  * @property {boolean} failed
+ * @property {number[]} [error_lines] of a report, whose other lines are no errors, whatever `failed` says
  * @property {boolean} [streaming] it is still printing
  * @property {boolean} [tail] the end of the reply matters most
  * @property {string} [note] explains the reply
@@ -42,9 +43,14 @@ const definitions = (text) => text.split("\n").map((line) => {
   return term ? html("div", {}, html("span", { class: "rl-cli-term" }, term), html("span", { class: "rl-cli-meaning" }, meaning)) : html("div", {}, line);
 });
 
+/** @type {(text: string, errors: number[]) => (Node | string)[]} */
+const report = (text, errors) => text.split(/(?<=\n)/).map((line, index) => (errors.includes(index) ? html("span", { class: "rl-cli-error" }, line) : line));
+
 /** @param {Entry} entry */
-const drawReply = ({ reply, failed, layout }) =>
-  html("div", { class: failed ? "rl-cli-error" : "rl-cli-reply" }, layout ? { prose, definitions }[layout](reply ?? "") : reply);
+function drawReply({ reply, failed, layout, error_lines: errors }) {
+  if (errors) return html("div", { class: "rl-cli-reply" }, report(reply ?? "", errors));
+  return html("div", { class: failed ? "rl-cli-error" : "rl-cli-reply" }, layout ? { prose, definitions }[layout](reply ?? "") : reply);
+}
 
 /** @param {(node: string, line: string) => void} enter */
 export function cliTranscript(enter) {

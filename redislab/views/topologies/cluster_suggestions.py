@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from redislab.views.core.manager_output import has_manager_succeeded
 from redislab.views.topologies import cluster_actions as actions
 from redislab.views.topologies.cluster_changes import State, Step, next_steps
 
@@ -109,4 +110,5 @@ _INTENDED_ERRORS = {
 def has_served(topic: str, entry: CliEntry) -> bool:
     """Return whether a command has succeeded, or got the error that its topic is about."""
     error = (entry.reply or "").removeprefix("(error) ")
-    return entry.has_succeeded or error.startswith(_INTENDED_ERRORS.get(topic, ()))
+    is_intended = error.startswith(_INTENDED_ERRORS.get(topic, ()))
+    return entry.has_succeeded or has_manager_succeeded(entry) or is_intended

@@ -135,6 +135,13 @@ test("the present offers its own suggestions and ticks them off, and the past ha
   assert.deepEqual(at(3)[0], ["a> PING"]);
 });
 
+test("only the errors of a report are drawn as errors", () => {
+  const { log, show } = promptOf();
+  const reply = "Could not connect\n\nMoving slot 1\n[ERR] No";
+  show(entry("a", "--cluster reshard a", { reply, failed: true, error_lines: [0, 3] }));
+  assert.deepEqual([texts(log, ".rl-cli-error").map((/** @type {string} */ text) => text.trim()), texts(log, ".rl-cli-reply")], [["Could not connect", "[ERR] No"], [reply]]);
+});
+
 test("the transcript draws errors, notes, prose, definitions and commands that wait", () => {
   const { view, sent, log, show } = promptOf();
   assert.ok(!isShown(log));
