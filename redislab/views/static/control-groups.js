@@ -1,4 +1,4 @@
-// Names the rows of controls under "Explore".
+// Names and groups the rows of controls under "Explore".
 
 import { trc } from "./translate.js";
 
@@ -18,6 +18,15 @@ export function headingOf(row) {
   if (has(/^run \d+ s$/)) {
     return row.every(({ name }) => name.startsWith("run ")) ? trc("group of controls", "Time") : trc("group of controls", "Actions and time");
   }
+  if (row.every(({ kind }) => kind === "progress")) return trc("group of controls", "Status");
   const fallback = row.some(({ kind }) => kind === "button") ? trc("group of controls", "Actions") : trc("group of controls", "Settings");
   return headings().find(([, pattern]) => has(pattern))?.[0] ?? fallback;
 }
+
+/**
+ * Collect the rows that have the same heading, so that each heading appears once.
+ * @template {{name: string, kind: string}} Control
+ * @param {Control[][]} rows
+ * @returns {[heading: string, rows: Control[][]][]}
+ */
+export const groupsOf = (rows) => [...new Set(rows.map(headingOf))].map((heading) => [heading, rows.filter((row) => headingOf(row) === heading)]);

@@ -7,7 +7,7 @@
 
 import { actionMenu, menuItem } from "./action-menu.js";
 import { cliPrompt } from "./cli-prompt.js";
-import { headingOf } from "./control-groups.js";
+import { groupsOf } from "./control-groups.js";
 import { captionOf, drawControl } from "./controls.js";
 import { copyLink } from "./copy-link.js";
 import { html, useStyle } from "./dom.js";
@@ -277,11 +277,11 @@ export class Shell {
     if (!first) inRow.find((element) => element?.matches("button"))?.classList.add("rl-primary");
     const rest = rows
       .map((row) => row.filter(({ name }) => ![PLAY_CONTROL, SPEED_CONTROL, ...featured].includes(name)))
-      .filter((row) => row.length)
-      .map((row) => html("div", { class: "rl-row", role: "group", "aria-label": headingOf(row) }, row.map(({ name }) => elementOf(name))));
+      .filter((row) => row.length);
+    const drawRow = (/** @type {Control[]} */ row) => html("div", { class: "rl-row" }, row.map(({ name }) => elementOf(name)));
     // A view that features nothing is a form, which needs all of its fields in sight.
-    this.featured.replaceChildren(...(first ? [first.element] : []), ...(featured.length ? inRow.filter((each) => !!each) : rest), ...(this.send && this.panel.actions?.length ? [this.repairButton] : []));
-    this.others.replaceChildren(...(featured.length ? rest : []));
+    this.featured.replaceChildren(...(first ? [first.element] : []), ...(featured.length ? inRow.filter((each) => !!each) : rest.map(drawRow)), ...(this.send && this.panel.actions?.length ? [this.repairButton] : []));
+    this.others.replaceChildren(...groupsOf(featured.length ? rest : []).map(([heading, group]) => html("div", { class: "rl-control-group", role: "group", "aria-label": heading }, group.map(drawRow))));
   }
 
   /** @returns {Record<string, unknown>} the values that controls had in the current frame, by name */

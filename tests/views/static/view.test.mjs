@@ -197,6 +197,15 @@ test("featured controls stand in front, the others wait for Explore, and the pla
   assert.deepEqual([texts(element, ".rl-featured [data-control]"), shown().length], [["Size", "Go", "Stop", "Other"], 4]);
 });
 
+test("Explore shows each heading once, above all of its rows", async () => {
+  const field = (/** @type {string} */ name, kind = "number") => [{ name, label: name, kind, value: 1 }];
+  const rows = [field("test"), field("clients"), buttons("go", "other"), field("size"), field("progress", "progress")];
+  const { element } = await viewOf({ panel: { rows, featured: ["go"] } });
+  button(element, "Explore").click();
+  const groups = all(element, ".rl-rows [aria-label]").map((/** @type {any} */ group) => [group.getAttribute("aria-label"), ...texts(group, ".rl-row")]);
+  assert.deepEqual(groups, [["Settings", "Test", "Clients", "Size"], ["Actions", "Other"], ["Status", "Progress"]]);
+});
+
 test("the hint mentions only what can be clicked", async () => {
   for (const [panel, parts, hint] of /** @type {[any, string[], string][]} */ ([
     [{}, ["rl-pick"], ""], [{ actions: ["kill"] }, [], ""], [{ actions: ["kill"] }, ["rl-pick", "rl-net-link"], "Click a node to break it."], [{ actions: ["cut"] }, ["rl-pick"], "Click a node to break it."],
