@@ -39,6 +39,19 @@ _SetWithRetry = Callable[[redis.Redis, str, str], object]
 
 _REPLIES_MAX = 1000
 _GIVE_UP_SECONDS = 65  # the exercise's minute, plus one more attempt
+# These are bugs in an answer, not ways to give up, so their feedback shows the line that raised.
+_BUGS = (
+    ArithmeticError,
+    AttributeError,
+    ImportError,
+    LookupError,
+    NameError,
+    RecursionError,
+    TypeError,
+    ValueError,
+    redis.DataError,
+    redis.ResponseError,
+)
 
 
 def hang_view(seed: int) -> SentinelView:
@@ -269,18 +282,27 @@ def _check_write_in_failover(
             ),
         )
         (trial.pause if hangs else trial.kill)("redis-1")
+        failed_at = trial.now
         try:
             elapsed = _time_write(set_with_retry, trial, "Paris")
-        except redis.TimeoutError:
-            require(not hangs, tr("The master hung, and your function raised redis.TimeoutError."))
+        except Exception as error:
+            require(
+                not (hangs and isinstance(error, redis.TimeoutError)),
+                tr("The master hung, and your function raised redis.TimeoutError."),
+            )
+            raised = tr(
+                "Your function raised {error} after {seconds:.1f} s.",
+                error=type(error).__name__,
+                seconds=trial.now - failed_at,
+            )
+            require(isinstance(error, _BUGS), join_sentences([raised, _why_unwritten(trial)]))
             raise
-        require(
-            "Paris" in trial.cli("GET city", "redis-2"),
-            tr(
-                "Your function returned after {seconds:.1f} s, but the key was never written.",
-                seconds=elapsed,
-            ),
+        unwritten = tr(
+            "Your function returned after {seconds:.1f} s, but the key was never written.",
+            seconds=elapsed,
         )
+        problem = join_sentences([unwritten, _why_unwritten(trial)])
+        require("Paris" in trial.cli("GET city", "redis-2"), problem)
         delay = trial.now - trial.master_history()[-1].since
         require(
             delay < 5.5,
@@ -289,6 +311,13 @@ def _check_write_in_failover(
                 seconds=delay,
             ),
         )
+
+
+def _why_unwritten(trial: SentinelLab) -> str:
+    """Say how far the failover had come when a function stopped trying."""
+    if any(event.kind == "+switch-master" for event in trial.log_events()):
+        return tr("The failover had ended by then, so it should have tried again.")
+    return tr("It gave up before the failover had ended, which can take up to eight seconds.")
 
 
 def _check_write_without_master(set_with_retry: _SetWithRetry) -> None:

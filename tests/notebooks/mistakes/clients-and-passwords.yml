@@ -228,3 +228,48 @@
       check_retry_loop(set_with_retry)
     says: Retry more often
     exhaustive: true
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          deadline = time.monotonic() + 3
+          while True:
+              try:
+                  return r.set(key, value)
+              except (redis.ConnectionError, redis.TimeoutError):
+                  if time.monotonic() > deadline:
+                      raise
+                  time.sleep(0.2)
+      check_retry_loop(set_with_retry)
+    says: gave up before the failover had ended
+    misjudged: true
+  - code: |
+      import redis
+      def set_with_retry(r, key, value):
+          try:
+              return r.set(key, value)
+          except redis.RedisError:
+              raise RuntimeError("no master")
+      check_retry_loop(set_with_retry)
+    says: gave up before the failover had ended
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          try:
+              return r.set(key, value)
+          except redis.RedisError:
+              time.sleep(8)
+              raise
+      check_retry_loop(set_with_retry)
+    says: should have tried again
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          try:
+              return r.set(key, value)
+          except redis.RedisError:
+              time.slep(1)
+      check_retry_loop(set_with_retry)
+    says: "in line 7: time.slep(1)"
