@@ -98,7 +98,13 @@ class Node:
         return self.client.info().get(name)
 
     def wait_for_field(self, name, value):
-        until(lambda: self.field(name) == value, self.last_lines, seconds=60)
+        def has_value():
+            # A Sentinel disconnects the clients of a server whose role it changes.
+            with contextlib.suppress(redis.ConnectionError):
+                return self.field(name) == value
+            return False
+
+        until(has_value, self.last_lines, seconds=60)
 
     def last_lines(self):
         return self.log.read_text(errors="replace")[-2000:]
