@@ -64,11 +64,11 @@ def _forgetful(answer: Any, on_call: Callable[[Callable[[], bool]], None]) -> An
     """Wrap a function so that each call runs a new copy, and passes on that copy's `watch`."""
     if not callable(answer):
         return answer
-    names = _globals_of(answer)
 
     @functools.wraps(answer, updated=())
     def call(*args: Any, **kwargs: Any) -> Any:
-        copier = StateCopier(names)
+        # Not in the closure, from where a `Guard` would search all that the notebook can reach.
+        copier = StateCopier(_globals_of(answer))
         function = copier.copy_with_globals(answer)
         on_call(copier.watch())
         return function(*args, **kwargs)

@@ -16,6 +16,7 @@ import pytest
 from book.tools.lessons import lessons
 from book.tools.solutions import read_notebook
 from redislab import SingleLab
+from redislab.caching.references import ReaderCode
 from redislab.lessons._processes import new_process, new_process_per_call
 from redislab.lessons.caching.shop import before_each_step, open_shop
 from redislab.views import exercise, require
@@ -116,6 +117,13 @@ def test_constants_and_helpers_work_and_draw_no_advice(page):
     tally = page.cells.names["tally"]
     assert new_process(tally)() == 1
     assert check_tally(tally).message == "It lost count."
+
+
+def test_a_guard_follows_an_answer_and_not_the_rest_of_the_notebook(page):
+    page.run("def step(): return 1\ndef tally(): return step()\ndef unrelated(): return 2")
+    code = ReaderCode()
+    new_process_per_call(lambda answer: code.add([answer]))(page.cells.names["tally"])
+    assert {each.co_name for each in code.codes} & {*page.cells.names} == {"step", "tally"}
 
 
 def test_a_new_process_has_another_hash(page):
