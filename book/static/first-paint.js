@@ -9,6 +9,7 @@
   const VIEWS_MODULE = new URL("redislab/redislab-view.js", /** @type {HTMLScriptElement} */ (document.currentScript).src);
   const TEXT_WAIT_MS_MAX = 8000; // after this, text that moves is better than no text
   const LABS_WAIT_MS_MAX = 1000; // during `make book`, the index of the labs takes minutes
+  const BLOCKS = "section, .cell, .output, details, [data-acts], .bd-article, .bd-content";
   const { dataset } = document.documentElement;
 
   try {
@@ -49,6 +50,22 @@
     return release;
   };
 
+  /** Mark the blocks around the first view that has no place yet. The style sheet hides what follows them. */
+  const markNextView = () => {
+    const view = document.querySelector(".redislab-view:not([data-placed])");
+    for (const block of document.querySelectorAll(BLOCKS)) {
+      block.toggleAttribute("data-holds-next-view", block.contains(view));
+    }
+  };
+
+  // A browser may paint a page that it has only partly read, but not before it has called this.
+  const parsing = new MutationObserver(() => {
+    if (!document.querySelector("[data-holds-next-view]")) markNextView();
+    const awaitsContents = document.querySelector(".secondary-toggle") && !document.querySelector(".bd-sidebar-secondary");
+    document.querySelector(".bd-content")?.toggleAttribute("data-awaits-contents", Boolean(awaitsContents));
+  });
+  parsing.observe(document.documentElement, { childList: true, subtree: true });
+
   /** @param {HTMLElement} view */
   const draw = async (view) => {
     const labs = /** @type {any} */ (window).redislabLabs?.whatThereIs();
@@ -65,9 +82,13 @@
     await nextFrame();
     await nextFrame();
     view.dataset.placed = "";
+    markNextView();
   };
 
   const drawViews = async () => {
+    parsing.disconnect();
+    document.querySelector(".bd-content")?.removeAttribute("data-awaits-contents");
+    markNextView();
     const views = /** @type {HTMLElement[]} */ ([...document.querySelectorAll(".redislab-view")]);
     if (views.length) {
       for (const view of views) view.dataset.mounted = ""; // so that their own scripts leave them alone

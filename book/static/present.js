@@ -197,5 +197,6 @@
     opener.className = "lab-present";
     opener.title = tr("Show this lesson as slides");
     article.querySelector("h1")?.after(opener);
+    opener.parentElement?.classList.add("lab-presentable");
   });
 }

@@ -17,7 +17,8 @@ document.addEventListener("DOMContentLoaded", () => {
   set("#pst-skip-link", { role: "navigation", "aria-label": tr("Skip link") });
   set("#pst-primary-sidebar", { role: "complementary", "aria-label": tr("The book") });
   const backToTop = document.querySelector("#pst-back-to-top");
-  if (backToTop) document.querySelector("main")?.append(backToTop);
+  // It comes before the article, so that a style sheet can hide it for what the article holds.
+  if (backToTop) document.querySelector("main")?.prepend(backToTop);
 
   // Voice control needs a button's name to match its visible text, which includes the shortcut.
   for (const button of document.querySelectorAll(".search-button-field")) button.removeAttribute("aria-label");

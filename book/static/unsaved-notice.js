@@ -25,6 +25,7 @@
 
   document.addEventListener("redislab:saving", () => {
     const problem = window.redislabStorage.problem();
+    document.documentElement.toggleAttribute("data-unsaved", Boolean(problem));
     if (!problem) {
       notice.remove();
       return;

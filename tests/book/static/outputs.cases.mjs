@@ -163,7 +163,8 @@ cases("the first paint has its theme", {
 async function openViews({ hash = "", type = "navigate" } = {}) {
   /** @type {ReturnType<typeof deferred>[]} */
   const mounts = [];
-  visit('<div class="redislab-view" id="a"></div><div class="redislab-view" id="b"></div>', {
+  const section = (/** @type {string} */ id) => `<section id="around-${id}"><div class="redislab-view" id="${id}"></div></section>`;
+  visit(section("a") + section("b"), {
     path: `${LESSON}.html${hash}`, timings: { navigation: [{ type }] }, globals: { requestAnimationFrame: queueMicrotask },
     modules: () => ({ mountFragments: () => mounts[mounts.push(deferred()) - 1].promise }),
   });
@@ -175,14 +176,14 @@ async function openViews({ hash = "", type = "navigate" } = {}) {
 
 test("views appear from the top, and a slow one stops hiding the text", async () => {
   const mounts = await openViews();
-  const state = () => [mounts.length, ids("[data-placed]").join(""), one("html").dataset.drawing];
-  assert.deepEqual(state(), [1, "", "on time"]);
+  const state = () => [mounts.length, ids("[data-placed]").join(""), ids("section[data-holds-next-view]").join(""), one("html").dataset.drawing];
+  assert.deepEqual(state(), [1, "", "around-a", "on time"]);
   mounts[0].resolve();
   await pass(8000);
-  assert.deepEqual(state(), [2, "a", "late"]);
+  assert.deepEqual(state(), [2, "a", "around-b", "late"]);
   mounts[1].resolve();
   await settle();
-  assert.deepEqual(state(), [2, "ab", undefined]);
+  assert.deepEqual(state(), [2, "ab", "", undefined]);
 });
 
 cases("while views are drawn, the page holds", {
