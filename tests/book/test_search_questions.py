@@ -5,6 +5,7 @@ import json
 import re
 import shutil
 import subprocess
+from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
 
@@ -16,18 +17,26 @@ from book.tools.lessons import pages
 from book.tools.website.search_index import search_index, word_lists
 from tests.browser.packages import RUNTIME
 from tests.conventions.source_files import ROOT
-from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.site, pytest.mark.node, pytest.mark.xdist_group("search index")]
 
 EXPECTED = yaml.safe_load(Path(__file__).with_name("search_questions.yml").read_text("utf-8"))
 EDITIONS = ["en", pytest.param("zh", marks=pytest.mark.translated)]
+# Reads an edition's data from the first line, and then answers each further line with one.
 PROGRAM = """
-import { readFileSync } from "node:fs";
+import { createInterface } from "node:readline";
 import { createSearch, inEnglish } from "./search-engine.mjs";
-const { data, queries, translates } = JSON.parse(readFileSync(0, "utf8"));
-const answer = translates ? (query) => inEnglish(data, query) : createSearch(data);
-console.log(JSON.stringify(queries.map((query) => answer(query))));
+let data, search;
+for await (const line of createInterface({ input: process.stdin })) {
+  if (!data) {
+    data = JSON.parse(line);
+    search = createSearch(data);
+    continue;
+  }
+  const { queries, translates } = JSON.parse(line);
+  const answers = queries.map((query) => (translates ? inEnglish(data, query) : search(query)));
+  console.log(JSON.stringify(answers));
+}
 """
 
 
@@ -56,16 +65,22 @@ def search(site, tmp_path_factory):
     shutil.copy(ROOT / "book" / "alive" / "search-engine.mjs", folder)
     (folder / "main.mjs").write_text(PROGRAM, encoding="utf-8")
 
-    def run(language, queries, *, translates=False):
-        given = {"data": data_of(site, language), "queries": [*queries], "translates": translates}
-        output = subprocess.check_output(
-            ["node", folder / "main.mjs"],
-            input=json.dumps(given).encode(),
-            timeout=60 * TIMEOUT_SCALE,
-        )
-        return dict(zip(queries, json.loads(output), strict=True))
+    @cache  # an engine takes seconds to start
+    def engine(language):
+        command, pipe = ["node", folder / "main.mjs"], subprocess.PIPE
+        process = subprocess.Popen(command, stdin=pipe, stdout=pipe, encoding="utf-8")
+        stack.enter_context(process)
+        stack.callback(process.kill)
+        print(json.dumps(data_of(site, language)), file=process.stdin)
+        return process
 
-    return run
+    def run(language, queries, *, translates=False):
+        process, request = engine(language), {"queries": [*queries], "translates": translates}
+        print(json.dumps(request), file=process.stdin, flush=True)
+        return dict(zip(queries, json.loads(process.stdout.readline()), strict=True))
+
+    with ExitStack() as stack:
+        yield run
 
 
 def test_ordinary_questions_find_their_answers(search):

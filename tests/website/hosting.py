@@ -9,9 +9,10 @@ import subprocess
 import time
 from pathlib import Path
 
+from book.tools.lessons import pages
 from book.tools.website import manifest
 from redislab.worlds.real.ports import free_port
-from tests.book.conftest import SECURE_HOST
+from tests.book.conftest import ROOT, SECURE_HOST
 from tests.prerequisites import needs
 from tests.waiting import until
 
@@ -117,8 +118,18 @@ class Nginx:
         path.write_text(change(path.read_text(encoding="utf-8")), encoding="utf-8")
 
     def publish(self):
-        """Regenerate the manifest of the changed site, as the build's last step does."""
-        (self.folder / manifest.MANIFEST_NAME).write_bytes(manifest.manifest(self.folder))
+        """Regenerate the manifests of the changed site, as the build's last step does."""
+        for file in self.folder.rglob(manifest.MANIFEST_NAME):
+            file.write_bytes(manifest.manifest(file.parent))
+
+    def shorten(self, *kept):
+        """Publish the book with only these pages, which halves the time to save it offline."""
+        for edition in [file.parent for file in self.folder.rglob(manifest.MANIFEST_NAME)]:
+            shutil.rmtree(edition / "_sources")
+            for page in {f"{name}.html" for name in pages(ROOT)} - {*kept}:
+                (edition / page).unlink()
+        self.publish()
+        self.age()
 
     def _mime_types_path(self):
         built = subprocess.run([self._program, "-V"], capture_output=True, text=True, check=True)

@@ -84,14 +84,14 @@ window.Worker = class extends Worker {
 
 # Presses or changes a control that hasn't had its turn, and returns its name, or null at the end.
 PRESS_SCRIPT = """
-const done = arguments[0];
+const [leftOut, done] = arguments;
 window.pressed ??= new Set();
 const labs = [...document.querySelectorAll(".redislab-view")];
 const idOf = (one) =>
   `${labs.indexOf(one.closest(".redislab-view"))} ${one.closest("[data-control]").dataset.control}`;
 const control = [...document.querySelectorAll(
   ":is(.lab-living, .lab-cell-view) :is(button[data-control], [data-control] :is(select, input))",
-)].find((one) => !one.disabled && !pressed.has(idOf(one)));
+)].find((one) => !one.disabled && one.dataset.control !== leftOut && !pressed.has(idOf(one)));
 if (!control) return done(null);
 const id = idOf(control);
 pressed.add(id);
@@ -114,9 +114,9 @@ def watcher(reader, labs):
     return reader
 
 
-def press_every_control(reader):
+def press_every_control(reader, except_for=None):
     """Use each control of the page's live labs once, and return their names."""
-    return list(iter(lambda: reader.browser.execute_async_script(PRESS_SCRIPT), None))
+    return list(iter(lambda: reader.browser.execute_async_script(PRESS_SCRIPT, except_for), None))
 
 
 LAB_PAGES = ["welcome.html", "playground.html", *(f"incidents.html#{name}" for name in incidents())]
@@ -133,17 +133,23 @@ def test_lab_shows_no_english_sentence_after_its_controls_are_pressed(watcher, p
             watcher.wait("return document.querySelector('.lab-alive button')"),
         )
     watcher.wait("return document.querySelector('.lab-living [data-control]')", RUN_SECONDS)
-    assert len(press_every_control(watcher)) >= 3
+    pressed = press_every_control(watcher)
+    assert len(pressed) >= 3
+    assert page != "welcome.html" or any(name.endswith("run 10 s") for name in pressed)
     assert english_in(watcher.run("return [...seenTexts]"), "zh") == []
     assert watcher.browser_errors() == []
 
 
+# Ten seconds of a cluster take twice as long here. The welcome lab's test presses that button.
+QUICK_CASE = ("notebooks/04-cluster/slots-and-redirection", "run 10 s")
+
+
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
-    "lesson", sweep(LESSONS, always=["notebooks/04-cluster/slots-and-redirection"])
+    ("lesson", "except_for"), sweep([QUICK_CASE, *((lesson, None) for lesson in LESSONS)])
 )
 @pytest.mark.translated
-def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, lesson):
+def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, lesson, except_for):
     watcher.open(f"zh/{lesson}.html")
     page = LessonPage(watcher.browser)
     watcher.run(OBSERVE_SCRIPT, STAYS_ENGLISH)
@@ -154,7 +160,7 @@ def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, less
     assert [(cell["code"], cell["error"]) for cell in cells if cell["error"]] == []
     outcomes = [cell["outcome"] for cell in cells if cell["solution"]]
     assert outcomes == ["right"] * read_lesson(ROOT, lesson).exercises
-    press_every_control(watcher)
+    press_every_control(watcher, except_for)
     assert english_in(watcher.run("return [...seenTexts]"), "zh") == []
     assert watcher.browser_errors() == []
 

@@ -85,6 +85,7 @@ def test_each_manifest_has_only_its_own_edition(site, labs):
 
 
 def test_saved_chinese_edition_runs_labs_offline(nginx, chromium):
+    nginx.shorten(WELCOME_PAGE, HOW_TO_RUN_PAGE)
     visitor = Visitor(chromium, nginx.address())
     visitor.go(f"zh/{HOW_TO_RUN_PAGE}")
     visitor.press(zh("Keep the book on this device ({size})"))
@@ -107,6 +108,7 @@ def test_saved_chinese_edition_runs_labs_offline(nginx, chromium):
 
 
 def test_english_reader_gets_no_translation_and_can_keep_both_editions(nginx, chromium):
+    nginx.shorten(WELCOME_PAGE, HOW_TO_RUN_PAGE)
     visitor = Visitor(chromium, nginx.address())
     visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()

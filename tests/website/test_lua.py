@@ -10,10 +10,10 @@ from redislab.views.lessons.failover_demo import record_failover
 from redislab.views.resume import resume_recording
 from tests.waiting import TIMEOUT_SCALE, until
 from tests.website.lesson_page import LessonPage
-from tests.website.sheet_page import SheetPage
+from tests.website.sheet_page import SHEET_PAGE, SheetPage
 from tests.website.test_offline import disconnect
 from tests.website.test_sheets import make_sheet
-from tests.website.visitor import LAB_TIMEOUT_SECONDS, WELCOME_PAGE, Visitor
+from tests.website.visitor import HOW_TO_RUN_PAGE, LAB_TIMEOUT_SECONDS, WELCOME_PAGE, Visitor
 
 pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.timeout(600)]
 
@@ -84,6 +84,7 @@ def test_a_prompt_downloads_lua_for_its_first_script_and_a_replay_runs_scripts(
 
 
 def test_the_kept_book_runs_and_stops_scripts_offline(nginx, chromium, labs, tmp_path):
+    nginx.shorten(HOW_TO_RUN_PAGE, LESSON, SHEET_PAGE)
     visitor = Visitor(chromium, nginx.address())
     visitor.save_for_offline()
     disconnect(visitor, nginx)

@@ -12,6 +12,7 @@ from book.tools.lessons import pages
 from tests.book.conftest import ROOT
 from tests.tiers import sweep
 from tests.waiting import until
+from tests.website.lesson_page import LessonPage
 from tests.website.visitor import (
     DOWNLOAD_COMPLETE_TEXT,
     HOW_TO_RUN_PAGE,
@@ -24,6 +25,8 @@ pytestmark = [pytest.mark.site, pytest.mark.browser]
 
 CHART_LESSON = "notebooks/05-sharding/consistent-hashing"
 CLUSTER_LESSON = "notebooks/04-cluster/slots-and-redirection"
+CHART_CODE = """from redislab.views.diagrams.sharding import hit_rates
+hit_rates({"ring": [(at, at > 1) for at in range(200)]}, {"ring": [(0, 0.0), (200, 1.0)]})"""
 
 DOWNLOAD_LINK = re.compile(
     r'<a (?=[^>]*(?:download=|btn-download-source-button))[^>]*href="([^"]+)"'
@@ -151,13 +154,14 @@ def check_labs(visitor, names):
 
 
 def check_chart(visitor):
+    """Draw a chart in an answer, which runs without the lesson's cells above it."""
     visitor.go(f"{CHART_LESSON}.html")
-    visitor.run("document.querySelector('.lab-chart').scrollIntoView()")
-    cell = visitor.cell_with(".lab-chart .main-svg")
-    visitor.run("document.querySelector('.lab-chart .main-svg').old = true")
-    visitor.run_cell(cell)
-    drawn = "const svg = document.querySelector('.lab-chart .main-svg'); return svg && !svg.old"
-    until(lambda: visitor.run(drawn), "the cell drew no new chart")
+    page = LessonPage(visitor.browser)
+    cell = page.first_answer_index()
+    page.edit(cell, CHART_CODE)
+    assert page.run_cell(cell)["error"] == ""
+    page.wait("return cells[arguments[0]].querySelector('.lab-chart .main-svg')", cell)
+    page.press(cell, "Reset")
 
 
 def check_editing(visitor, downloads):
@@ -183,6 +187,7 @@ def check_editing(visitor, downloads):
 
 
 def test_failed_downloads_are_listed_and_a_retry_fetches_only_those(visitor, nginx, labs):
+    nginx.shorten(HOW_TO_RUN_PAGE)
     missing, damaged = f"alive/{labs['files']['charts']}", "_static/redislab/kind-ring.js"
     originals = {name: (nginx.folder / name).read_bytes() for name in (missing, damaged)}
     (nginx.folder / missing).unlink()

@@ -36,6 +36,12 @@ return (async () => {
 """The script that "Keep the book" ran on the pages that shipped with that worker."""
 
 
+@pytest.fixture
+def nginx(nginx):
+    nginx.shorten(WELCOME_PAGE, HOW_TO_RUN_PAGE, OTHER_PAGE)
+    return nginx
+
+
 def update(nginx):
     """Publish new pages, a new script and a new file of the labs. Returns that file's path."""
     for page in (WELCOME_PAGE, OTHER_PAGE):
