@@ -8,7 +8,7 @@ from collections import Counter
 import pytest
 
 from tests.conventions.source_files import ROOT
-from tests.tiers import tier_of_file
+from tests.tiers import may_have_tier, tier_of_file
 
 pytestmark = pytest.mark.end_to_end
 
@@ -39,6 +39,11 @@ def test_make_test_imports_only_files_with_unit_tests(cases):
     with_unit_tests = {file_of(case) for case in cases if case["tier"] == "unit"}
     assert sorted(imported - with_unit_tests) == [], "name their tier in `pytestmark`"
     assert sorted(with_unit_tests - imported) == []
+
+
+def test_each_tier_imports_every_file_that_has_its_tests(cases):
+    needed = {(file_of(case), case["tier"]) for case in cases}
+    assert sorted(each for each in needed if not may_have_tier(ROOT / each[0], each[1])) == []
 
 
 def test_every_package_has_unit_tests(cases):

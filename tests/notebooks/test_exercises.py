@@ -114,8 +114,6 @@ def short_collections():
     """Chapter 7's checkers collect garbage after each wrong answer. Spare them what came before."""
     gc.collect()
     gc.freeze()
-    yield
-    gc.unfreeze()
 
 
 @pytest.mark.end_to_end

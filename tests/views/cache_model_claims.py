@@ -29,13 +29,13 @@ def has_earlier_action(f):
 
 def kettle_prices(f):
     """Return the price that the last frame's pages started with, and the database's price."""
-    state = f.view.recording.frames[-1].state
+    state = f.view.recorder.last.state
     texts = (state["trails"][0][1][0][0], state["holds"]["database"][0])
     return tuple(int(text.rpartition("$")[2]) for text in texts)
 
 
 def stale_pages(f):
-    trails = f.view.recording.frames[-1].state["trails"]
+    trails = f.view.recorder.last.state["trails"]
     old, _ = kettle_prices(f)
     return sum(places[-1][0].endswith(f"Kettle ${old}") for _, places in trails)
 

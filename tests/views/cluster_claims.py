@@ -28,7 +28,7 @@ def is_cluster_size(f, total):
 
 def came_up_too_late(f):
     """Whether a node's state turned ok after the last frame, while the check's own queries ran."""
-    shown = f.view.recording.frames[-1].time
+    shown = f.view.recorder.last.time
     lines = (line for name in f.lab.nodes for line in f.lab.backend.log_lines(name))
     return any(x.time > shown and "Cluster state changed: ok" in x.text for x in lines)
 

@@ -26,8 +26,8 @@ class Facts:
         """Whether the last frame shows the lab as it is. In real time, the lab has moved on."""
         if self.watch is self.view:  # a model or a finished measurement
             is_timed = PLAY_BUTTON_LABEL in self.view.panel
-            return not is_timed or self.view.now <= self.view.recording.frames[-1].time + 1e-3
-        age = self.lab.now - self.view.recording.frames[-1].time
+            return not is_timed or self.view.now <= self.view.recorder.last.time + 1e-3
+        age = self.lab.now - self.view.recorder.last.time
         return self.lab.world == "sim" and not self.lab.closed and age < FRAME_AGE_SECONDS_MAX
 
     @cached_property
@@ -79,7 +79,7 @@ class Facts:
         A replica whose link broke during the frame's queries may have given either answer.
         """
         copying = self.copying(master)
-        began = self.view.recording.frames[-1].time - SAMPLING_SECONDS
+        began = self.view.recorder.last.time - SAMPLING_SECONDS
         others = [x.name for x in self.now.followers if x.name not in copying]
         logs = (self.lab.backend.log_lines(name) for name in others if self.lab.world == "sim")
         unsure = sum(any(x.time > began and "master lost" in x.text for x in log) for log in logs)
@@ -92,14 +92,14 @@ class Facts:
         be just after it has answered.
         """
         good = self.servers[master].info["min_slaves_good_slaves"]
-        asked = self.view.recording.frames[-1].time - SAMPLING_SECONDS
+        asked = self.view.recorder.last.time - SAMPLING_SECONDS
         lines = (x.text for x in self.lab.backend.log_lines(master) if x.time > asked)
         lost = sum("Connection with replica" in text and "lost" in text for text in lines)
         return good <= count <= good + lost
 
     def had_keys(self, name, count):
         """Whether a server had `count` keys at the last frame. A write can land right after it."""
-        keys, shown = self.servers[name].keys, self.view.recording.frames[-1].time
+        keys, shown = self.servers[name].keys, self.view.recorder.last.time
         writes = self.writes if self.lab.world == "sim" else []  # other labs are checked at rest
         late = sum(each.ended is None or each.ended > shown for each in writes)
         return keys - late <= count <= keys
@@ -108,7 +108,7 @@ class Facts:
         """Whether a replica connected after the last frame, while the check's own queries ran."""
         if self.lab.world != "sim":
             return False
-        shown = self.view.recording.frames[-1].time
+        shown = self.view.recorder.last.time
         lines = (x.text for x in self.lab.backend.log_lines(replica) if x.time > shown)
         return any(
             "Successful partial" in text or "Finished with success" in text for text in lines
@@ -146,14 +146,14 @@ class Facts:
 
     @cached_property
     def shown_at(self):
-        return self.view.recording.frames[-1].time
+        return self.view.recorder.last.time
 
     def failed_since(self, time):
         return [x for x in self.writes if x.error and time < x.ended]
 
     @property
     def result(self):
-        return self.view.recording.frames[-1].state.get("result")
+        return self.view.recorder.last.state.get("result")
 
     @property
     def episode_failures(self):

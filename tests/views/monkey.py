@@ -152,7 +152,7 @@ class Monkey(logging.Handler):
     def check_lost_writes(self):
         """Hold a count that the view shows as current against the data, read over the network."""
         facts = Facts(self.view)
-        result = facts.result if self.view.recording.frames else None
+        result = facts.result if self.view.recorder.last else None
         is_shown = isinstance(result, dict) and result["lost"] is not None
         if is_shown and result["as_of"] is None and facts.is_current:
             count = len(facts.missing)

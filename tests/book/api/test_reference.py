@@ -219,6 +219,7 @@ def test_mypy_accepts_every_example(tmp_path):
     command = [sys.executable, "-m", "mypy", "--pretty", *map(str, sorted(tmp_path.glob("*.py")))]
     # redis-py has no annotations for these.
     command += [f"--untyped-calls-exclude=redis.{x}" for x in ("sentinel", "cluster.ClusterNode")]
+    command += ["--cache-dir", tmp_path / "cache"]  # other options would void the linter's cache
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
