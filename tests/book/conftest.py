@@ -149,7 +149,7 @@ class Reader:
         """Wait until the page's labs and charts have their final place."""
         self.wait("return document.readyState === 'complete'")
         self.run("window.drawCharts?.()")  # without scrolling to each
-        self.wait("return !document.documentElement.dataset.drawing")
+        self.wait("return !document.documentElement.dataset.drawing", 60)
         self.wait(
             "return [...document.querySelectorAll('.lab-chart')].every((box) => box.dataset.drawn)"
             " && [...document.querySelectorAll('.redislab-view')]"

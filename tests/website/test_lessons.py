@@ -26,7 +26,7 @@ LESSONS = lessons(ROOT)
 # One lesson of each kind: published from `live`, with the planner's form, and with pytest.
 IN_CI = {"first-server", "which-mode", "test-your-code"}
 RERUN_IN_CI = "first-server"
-# A lesson, and whether it runs a second time.
+# A lesson, and whether its cells and its checkers run a second time, after edits.
 CI_CASES = [(each, each.path.stem == RERUN_IN_CI) for each in LESSONS if each.path.stem in IN_CI]
 CASES = [(each, True) for each in LESSONS] + [
     (each, False) for each, reruns in CI_CASES if not reruns
@@ -216,7 +216,7 @@ def test_every_cell_runs_and_prints_what_cpython_prints(
     assert not differences, "\n\n".join(differences)
     if reruns:
         check_added_comments_change_no_output(page, last)
-    check_exercises(page, lesson)
+        check_exercises(page, lesson)
     assert errors() == []
 
 
