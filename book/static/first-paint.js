@@ -61,8 +61,7 @@
   // A browser may paint a page that it has only partly read, but not before it has called this.
   const parsing = new MutationObserver(() => {
     if (!document.querySelector("[data-holds-next-view]")) markNextView();
-    const awaitsContents = document.querySelector(".secondary-toggle") && !document.querySelector(".bd-sidebar-secondary");
-    document.querySelector(".bd-content")?.toggleAttribute("data-awaits-contents", Boolean(awaitsContents));
+    if (document.querySelector(".secondary-toggle")) dataset.hasContents = "";
   });
   parsing.observe(document.documentElement, { childList: true, subtree: true });
 
@@ -87,7 +86,6 @@
 
   const drawViews = async () => {
     parsing.disconnect();
-    document.querySelector(".bd-content")?.removeAttribute("data-awaits-contents");
     markNextView();
     const views = /** @type {HTMLElement[]} */ ([...document.querySelectorAll(".redislab-view")]);
     if (views.length) {

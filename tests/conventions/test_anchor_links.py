@@ -73,14 +73,15 @@ def test_redirects_to_sections_resolve() -> None:
     assert list(dead_links(links, ROOT / "_toc.yml")) == []
 
 
-def moved_pages_in(text: str) -> list[str]:
-    """Return the names of files in a text whose pages have moved."""
+def moved_page_pattern() -> re.Pattern[str]:
+    """Return a pattern for the names of files whose pages have moved."""
     names = "|".join(Path(old).name for old in moves(ROOT) if "#" not in old)
-    return re.findall(rf"(?<![\w-])(?:{names})\.(?:md|ipynb|html)\b", text)
+    return re.compile(rf"(?<![\w-])(?:{names})\.(?:md|ipynb|html)\b")
 
 
 def test_nothing_names_a_page_that_has_moved() -> None:
     """The build wouldn't fail, because it turns a link to a deleted page into plain text."""
+    moved_pages_in = moved_page_pattern().findall
     assert moved_pages_in("[a](../upgrading.md) no-upgrading.md") == ["upgrading.md"]
     files = {*files_with_links(), *project_files(".po")} - {ROOT / "CHANGELOG.md"}
     found = {relative_name(x): moved_pages_in(x.read_text(encoding="utf-8")) for x in files}

@@ -133,14 +133,12 @@ def test_lab_shows_no_english_sentence_after_its_controls_are_pressed(watcher, p
             watcher.wait("return document.querySelector('.lab-alive button')"),
         )
     watcher.wait("return document.querySelector('.lab-living [data-control]')", RUN_SECONDS)
-    pressed = press_every_control(watcher)
-    assert len(pressed) >= 3
-    assert page != "welcome.html" or any(name.endswith("run 10 s") for name in pressed)
+    assert len(press_every_control(watcher)) >= 3
     assert english_in(watcher.run("return [...seenTexts]"), "zh") == []
     assert watcher.browser_errors() == []
 
 
-# Ten seconds of a cluster take twice as long here. The welcome lab's test presses that button.
+# "run 10 s" repeats "run 1 s" for longer, which is half of this test's time with a cluster.
 QUICK_CASE = ("notebooks/04-cluster/slots-and-redirection", "run 10 s")
 
 

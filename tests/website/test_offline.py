@@ -25,8 +25,9 @@ pytestmark = [pytest.mark.site, pytest.mark.browser]
 
 CHART_LESSON = "notebooks/05-sharding/consistent-hashing"
 CLUSTER_LESSON = "notebooks/04-cluster/slots-and-redirection"
+# It uses the lesson's `seed`, so that the editor can complete that name afterward.
 CHART_CODE = """from redislab.views.diagrams.sharding import hit_rates
-hit_rates({"ring": [(at, at > 1) for at in range(200)]}, {"ring": [(0, 0.0), (200, 1.0)]})"""
+hit_rates({"ring": [(at, at > seed) for at in range(200)]}, {"ring": [(0, 0.0), (200, 1.0)]})"""
 
 DOWNLOAD_LINK = re.compile(
     r'<a (?=[^>]*(?:download=|btn-download-source-button))[^>]*href="([^"]+)"'
