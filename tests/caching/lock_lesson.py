@@ -1,41 +1,20 @@
 """The strategies of lesson 7.4 and the outcomes that it claims, read from the notebook."""
 
-import ast
 import re
 from functools import cache
 from pathlib import Path
 
 from book.tools.solutions import read_notebook
 from redislab.caching.locks import FAULTS, LockStrategy
+from tests.notebooks.definitions import lesson_code, load_definitions
 
 NOTEBOOK = Path(__file__).parents[2] / "notebooks" / "07-caching" / "locks.ipynb"
 VERDICTS = {"ok": "ok", "overlap": "two holders", "**lost**": "lost update"}
 
 
-def cells(kind):
-    found = read_notebook(NOTEBOOK).cells
-    return [
-        "".join(cell["source"])
-        for cell in found
-        if cell["cell_type"] == kind and "hide-input" not in cell["metadata"].get("tags", [])
-    ]
-
-
-def is_definition(statement):
-    if isinstance(statement, ast.Assign):
-        value = statement.value
-        return isinstance(value, ast.Constant) or ast.unparse(value).startswith("LockStrategy(")
-    return not isinstance(statement, ast.Expr)
-
-
 @cache
 def definitions():
-    """Run the visible cells without their trials. Solutions replace the starter code."""
-    namespace = {"__name__": "__main__"}
-    for source in cells("code"):
-        body = [each for each in ast.parse(source).body if is_definition(each)]
-        exec(compile(ast.Module(body, []), str(NOTEBOOK), "exec"), namespace)
-    return namespace
+    return load_definitions(lesson_code("07-caching/locks"), instances_of="LockStrategy")
 
 
 def shown_strategies():
@@ -57,7 +36,8 @@ def strategy(name):
 
 def table():
     """Return the lesson's table as {(strategy, fault): worst verdict}."""
-    text = "\n".join(cells("markdown"))
+    cells = read_notebook(NOTEBOOK).cells
+    text = "\n".join(cell.source for cell in cells if cell.cell_type == "markdown")
     block = re.search(r"(?m)^\| strategy \|.*\n(\|.*\n)+", text)[0]
     head, _, *rows = [
         [cell.strip(" `") for cell in row.split("|")[1:-1]] for row in block.splitlines()

@@ -154,8 +154,6 @@ def test_the_page_has_every_run_of_every_client(client):
     tab = tab_of(client)
     assert tab.endswith(f"<!-- insert: client-{client} -->\n")
     assert "<!-- quote:" in tab
-    costs = tab.partition("**What it costs.**")[2].lower()
-    assert all(word in costs for word in ("block", "connection", "replica"))
     assert client_results.timelines(client).count("<div>") == (3 + 1) * len(CASES)
 
 

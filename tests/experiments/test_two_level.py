@@ -5,7 +5,6 @@ from functools import cache
 
 import pytest
 
-from book.tools.solutions import read_notebook
 from redislab.experiments.two_level import (
     FAILURES,
     Design,
@@ -14,12 +13,11 @@ from redislab.experiments.two_level import (
     InvalidatedCopies,
     Shop,
     compare,
-    now,
     run_trial,
 )
 from redislab.experiments.two_level.shop import PRICE_KEY, start_lab
 from redislab.experiments.two_level.trials import SCRIPTS, disconnect
-from tests.conventions.source_files import ROOT
+from tests.notebooks.definitions import lesson_code, load_definitions
 from tests.tiers import sweep
 
 pytestmark = pytest.mark.end_to_end
@@ -29,13 +27,7 @@ VIAS = ("pubsub", "tracking")
 
 @cache
 def lesson_classes():
-    """Return the classes of the lesson's cells and solutions, by name."""
-    names = {"now": now}
-    for cell in read_notebook(ROOT / "notebooks/07-caching/two-level-caches.ipynb").cells:
-        if cell.cell_type == "code" and "exercise" not in cell.metadata.get("tags", []):
-            _, keyword, rest = f"\n{cell.source}".partition("\nclass ")
-            exec(keyword + rest.partition("\ncheck_")[0], names)
-    return names
+    return load_definitions(lesson_code("07-caching/two-level-caches"))
 
 
 def bounded_designs():

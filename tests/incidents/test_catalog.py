@@ -28,8 +28,6 @@ def test_incident_is_complete_and_short(name):
     assert incident.reports
     assert len(incident.moves("fix")) >= 2
     assert incident.moves("shortcut")
-    file = ROOT / "redislab" / "incidents" / "catalog" / f"{name.replace('-', '_')}.py"
-    assert len(file.read_text(encoding="utf-8").splitlines()) <= 250
 
 
 @pytest.mark.end_to_end

@@ -4,12 +4,12 @@ import re
 
 import pytest
 
-from book.tools.solutions import read_notebook
 from redislab import ClusterLab
 from redislab.incidents import incidents
 from redislab.lessons.on_call import changing_a_running_system, what_to_watch
 from tests.conventions.source_files import ROOT
 from tests.lessons.openings import taken_over
+from tests.notebooks.definitions import lesson_code, load_definitions
 
 SEED = 2
 
@@ -23,12 +23,8 @@ def _empty_folder(tmp_path, monkeypatch):
 @pytest.fixture(scope="module")
 def lesson():
     """Return the names that lesson 8.2's visible cells define, and pass to its helpers."""
-    cells = read_notebook(ROOT / "notebooks/08-on-call/changing-a-running-system.ipynb").cells
-    names = {"ClusterLab": ClusterLab, "world": "sim", "seed": SEED}
-    for cell in cells:
-        if "def shop(" in cell.source or "def move(" in cell.source:
-            exec(cell.source.partition("\nwith shop")[0], names)
-    return names
+    sources = lesson_code("08-on-call/changing-a-running-system", solutions=False)
+    return load_definitions(sources, names={"ClusterLab": ClusterLab, "world": "sim", "seed": SEED})
 
 
 def test_replica_in_the_animation_answers_without_its_link():

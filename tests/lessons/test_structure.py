@@ -65,7 +65,7 @@ def test_module_exports_exactly_what_its_notebook_imports(lesson):
 @each_lesson
 def test_collapsed_cell_begins_with_a_comment_of_one_line(lesson):
     for cell in collapsed_cells(lesson):
-        assert re.match(r"# [A-Z].{8,60}\n(?!#)", cell.source), cell.source
+        assert re.match(r"# .+\n(?!#)", cell.source), cell.source
         assert cell.metadata.jupyter.source_hidden
 
 

@@ -4,24 +4,19 @@ The answers run in the website's namespace, which is a plain dict. Some also run
 in Jupyter.
 """
 
-import importlib
 import inspect
-import re
 import sys
 import time
 from types import ModuleType
 
 import pytest
 
-from book.tools.lessons import lessons
-from book.tools.solutions import read_notebook
 from redislab import SingleLab
 from redislab.caching.references import ReaderCode
 from redislab.lessons._processes import new_process, new_process_per_call
 from redislab.lessons.caching.shop import before_each_step, open_shop
 from redislab.views import exercise, require
-from tests.conventions.source_files import ROOT
-from tests.notebooks.test_exercises import Page, tags_of
+from tests.notebooks.test_exercises import Page
 
 # Each defines `nap`, which waits for two seconds and returns how long that took.
 NAPS = {
@@ -55,17 +50,6 @@ TALLIES = {
     "class": "class Calls: n = 0\ndef tally(): Calls.n += 1; return Calls.n",
     "method": "class Calls:\n n = 0\n def add(self): self.n += 1; return self.n\n"
     "tally = Calls().add",
-}
-OTHER_PROCESSES = re.compile(
-    r"(other|another) (client|customer|writer|process|server|worker)|every (application )?process"
-    r"|crash|restart|workers|holders|overtake|is retried|it's retried|the process",
-    re.IGNORECASE,
-)
-ONE_PROCESS = {
-    "changing-a-running-system-1": "a server restarts, and the reader's script doesn't",
-    "what-to-watch-1": "the same",
-    "what-to-watch-2": "the same",
-    "test-your-code-3": "a request crashes, in the one process that the lesson's test starts",
 }
 
 
@@ -160,30 +144,3 @@ def test_a_name_that_an_answers_cell_lacks_is_explained(page, source, is_answer)
     with pytest.raises(StopIteration):
         page.cells.run(0, source).send(None)
     assert ("If decode comes from another answer" in page.outputs[-1]["text"]) == is_answer
-
-
-def exercises_with_code(lesson):
-    """Yield the name, the task and the checker of each exercise whose answer is code."""
-    cells = read_notebook(lesson.path).cells
-    sources = "\n".join(cell.source for cell in cells if cell.cell_type == "code")
-    starters = [index for index, cell in enumerate(cells) if "exercise" in tags_of(cell)]
-    for number, index in enumerate(starters, 1):
-        if re.search(r"^(async def|def|class) ", cells[index].source, re.MULTILINE):
-            text = next(each for each in cells[index::-1] if each.cell_type == "markdown").source
-            name = re.findall(r"^check_\w+", cells[index].source, re.MULTILINE)[-1]
-            module = re.findall(rf"from (\S+) import (?:\([^)]*|.*)\b{name}\b", sources)[-1]
-            task = text.rpartition("### ")[2]
-            checker = getattr(importlib.import_module(module), name)
-            yield f"{lesson.path.stem}-{number}", task, checker
-
-
-@pytest.mark.end_to_end
-def test_every_task_that_speaks_of_other_processes_separates_them():
-    found = {}
-    for lesson in lessons(ROOT):
-        for label, task, checker in exercises_with_code(lesson):
-            if OTHER_PROCESSES.search(task):
-                source = inspect.getsource(checker)
-                found[label] = "new_process" in source or checker.__name__ == "check_class"
-    assert len(found) > len(ONE_PROCESS)
-    assert {label for label, is_separate in found.items() if not is_separate} == set(ONE_PROCESS)

@@ -1,13 +1,11 @@
 """The strategies of lesson 7.1, taken from its notebook: judged by the search and on real Redis."""
 
-import ast
 import sqlite3
 from contextlib import closing
 from functools import partial
 
 import pytest
 
-from book.tools.solutions import read_notebook
 from redislab import SingleLab
 from redislab.caching import (
     Application,
@@ -19,7 +17,7 @@ from redislab.caching import (
     find_stale_read,
 )
 from redislab.caching.strategies import strategy
-from tests.book.conftest import ROOT
+from tests.notebooks.definitions import lesson_code, load_definitions
 from tests.tiers import sweep
 
 LAG = {"replica_lag": 0.3}
@@ -49,20 +47,7 @@ R, W, OTHER = "reader", "writer", "other writer"
 
 @pytest.fixture(scope="module")
 def lesson():
-    """Return the functions of the cells that a reader sees, with their imports and constants."""
-    names = {"__name__": "lesson"}
-    for cell in read_notebook(ROOT / "notebooks/07-caching/cache-aside.ipynb").cells:
-        tags = set(cell.metadata.get("tags", []))
-        if cell.cell_type == "code" and not tags & {"hide-input", "exercise"}:
-            module = ast.parse(cell.source)
-            module.body = [
-                node
-                for node in module.body
-                if isinstance(node, ast.AsyncFunctionDef | ast.Import)
-                or (isinstance(node, ast.Assign) and isinstance(node.value, ast.Constant))
-            ]
-            exec(compile(module, "lesson", "exec"), names)
-    return names
+    return load_definitions(lesson_code("07-caching/cache-aside"))
 
 
 def test_every_strategy_of_the_lesson_is_judged(lesson):

@@ -4,23 +4,21 @@ A step is a Redis command, an SQL statement or a commit. Each request has its ow
 database file, so it sees only what the others have committed.
 """
 
-import ast
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 
 import pytest
 
-from book.tools.solutions import read_notebook
 from redislab import ClusterLab, SingleLab
 from redislab.lessons.caching.shop import PRODUCTS, open_shop
 from tests.book.claims.stepwise import Request
-from tests.book.conftest import ROOT
 from tests.lost_replies import LossyClient
+from tests.notebooks.definitions import lesson_code, load_definitions
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
 
-CELLS = read_notebook(ROOT / "notebooks/07-caching/invalidating-pages.ipynb").cells
+SOURCE = "\n".join(lesson_code("07-caching/invalidating-pages", solutions=False))
 SET_PRICE = ("set_price", 1, 35)
 MOVE = ("move_product", 3, "office")
 MOVE_AGAIN = ("move_product", 3, "garden")
@@ -32,20 +30,8 @@ EVENTS = ("evict the version", "evict the pages", "another read")
 
 def load_code(old="", new=""):
     """Return the lesson's functions, with one piece of their code replaced."""
-    source = "\n".join(
-        cell.source for cell in CELLS if cell.cell_type == "code" and not cell.metadata.get("tags")
-    )
-    assert old in source
-    module = ast.parse(source.replace(old, new))
-    module.body = [
-        node
-        for node in module.body
-        if isinstance(node, ast.FunctionDef | ast.Import)
-        or (isinstance(node, ast.Assign) and ast.unparse(node.targets[0]).isupper())
-    ]
-    names = {}
-    exec(compile(module, "lesson", "exec"), names)
-    return names
+    assert old in SOURCE
+    return load_definitions([SOURCE.replace(old, new)])
 
 
 class Shop:
@@ -218,7 +204,7 @@ def test_the_search_finds_each_mistake_that_the_lesson_warns_of(open_with, mista
 
 
 @pytest.mark.redis
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_no_lost_reply_gives_a_stale_page_unless_the_version_lacks_the_time(open_with):
     lab = SingleLab("redis")
     shop = open_with(lab)
@@ -260,7 +246,7 @@ def test_a_lost_delete_leaves_the_old_page_for_five_minutes(open_with):
 
 
 @pytest.mark.redis
-@on_every_server(in_ci=[REDIS_7])
+@on_every_server(always=[REDIS_7])
 def test_lru_evicts_the_tag_of_a_page_that_is_being_read():
     with SingleLab("redis") as lab:
         cache = lab.client(decode_responses=True)

@@ -3,7 +3,6 @@
 The releases that run side by side are neighbors in `RELEASES`, in a rollout as in a rollback.
 """
 
-import ast
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -12,12 +11,11 @@ from itertools import pairwise, product
 
 import pytest
 
-from book.tools.solutions import read_notebook
 from redislab import ClusterLab, SingleLab
 from redislab.lessons.caching.shop import open_shop
 from tests.book.claims.stepwise import Request
-from tests.conventions.source_files import ROOT
 from tests.lost_replies import LossyClient
+from tests.notebooks.definitions import lesson_code, load_definitions
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_8, on_every_server
 
@@ -30,18 +28,7 @@ STEPS_MAX = 11
 
 @cache
 def lesson():
-    """Return the functions and constants of the visible cells."""
-    names = {}
-    for cell in read_notebook(ROOT / "notebooks/07-caching/deploying.ipynb").cells:
-        if cell.cell_type == "code" and not cell.metadata.get("tags"):
-            body = [
-                node
-                for node in ast.parse(cell.source).body
-                if isinstance(node, ast.FunctionDef | ast.Import)
-                or (isinstance(node, ast.Assign) and ast.unparse(node.targets[0]).isupper())
-            ]
-            exec(compile(ast.Module(body, []), "lesson", "exec"), names)
-    return names
+    return load_definitions(lesson_code("07-caching/deploying", solutions=False))
 
 
 class Shop:
@@ -130,7 +117,7 @@ def hold_all_cases(shop, *, evicts):
 
 
 @pytest.mark.timeout(900)  # the evictions multiply the runs by 23
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 @pytest.mark.parametrize(
     ("make_lab", "evicts"), sweep(product((SingleLab, ClusterLab), (False, True)))
 )
@@ -141,7 +128,7 @@ def test_no_order_leaves_a_stale_price_while_neighboring_releases_run(shop_on, m
         hold_all_cases(shop_on(lab), evicts=evicts)
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 @pytest.mark.parametrize("make_lab", sweep((SingleLab, ClusterLab)))
 def test_an_overtaken_copy_survives_an_eviction_of_each_key_at_each_step(shop_on, make_lab):
     names = lesson()
@@ -165,7 +152,7 @@ def test_breaking_a_rule_leaves_a_stale_price(shop_on, prefixes):
         assert {OLD_PRICE} in shop_on(lab).outcomes(read, prefixes, [V1], [read], evicts=False)
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_no_lost_reply_leaves_a_stale_price(shop_on):
     names = lesson()
     warm, update = names["read_v2_warm"], names["update"]
@@ -192,7 +179,7 @@ def test_no_lost_reply_leaves_a_stale_price(shop_on):
             assert [prices() for _ in runs] == [{NEW_PRICE}] * commands
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_a_copy_expires_with_its_source(shop_on):
     with SingleLab("redis") as lab:
         shop = shop_on(lab)

@@ -1,6 +1,5 @@
 """What the lesson on transactions says, checked on real Redis with the notebook's own code."""
 
-import ast
 import asyncio
 import re
 import sqlite3
@@ -15,6 +14,7 @@ from book.tools.solutions import read_notebook
 from redislab import ReplicationLab, SingleLab
 from redislab.experiments.flash_sale import explore, limiter, run_failover, sale
 from tests.conventions.source_files import ROOT
+from tests.notebooks.definitions import lesson_code, load_definitions
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_8, on_every_server
 
@@ -30,18 +30,7 @@ def cells():
 
 @cache
 def lesson():
-    """Return the functions and scripts of the visible cells and of the solutions."""
-    names = {"__name__": "lesson"}
-    for cell in cells():
-        if cell.cell_type == "code" and cell.metadata.get("tags", []) in ([], ["hide-cell"]):
-            body = [
-                node
-                for node in ast.parse(cell.source).body
-                if isinstance(node, ast.AsyncFunctionDef | ast.Import)
-                or (isinstance(node, ast.Assign) and isinstance(node.value, ast.Constant))
-            ]
-            exec(compile(ast.Module(body, []), "lesson", "exec"), names)
-    return names
+    return load_definitions(lesson_code("07-caching/sold-twice"))
 
 
 def text():
@@ -170,7 +159,7 @@ def test_wait_prevents_the_second_yes_only_if_the_confirming_replica_is_promoted
     assert run_failover(buy, "redis", replicas=2).answers == {"alice": True, "bob": True}
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_order_stays_in_place_but_no_retry_confirms_it_until_a_replica_has_it():
     with ReplicationLab("redis", replicas=1) as lab:
         master, replica = lab.master, lab.replicas[0]

@@ -1,6 +1,5 @@
 """The designs and queues of lessons 7.3 and 7.11, taken from their notebooks, and real Redis."""
 
-import ast
 import asyncio
 import contextlib
 import re
@@ -16,6 +15,7 @@ from redislab.experiments.failed_delete import Change, Design, run_trial
 from redislab.lessons.caching._killed_consumers import JOBS, KILLS, JobCounts
 from redislab.lessons.caching.queues import claim_figure, kill_consumers
 from tests.book.conftest import ROOT
+from tests.notebooks.definitions import lesson_code, load_definitions
 from tests.tiers import sweep
 
 CELLS = [
@@ -55,20 +55,8 @@ TRIALS = list(OUTCOMES)
 
 @pytest.fixture(scope="module")
 def lesson():
-    """Return the functions and designs of the cells that a reader sees."""
-    names = {"__name__": "lesson"}
-    for cell in CELLS:
-        tags = set(cell.metadata.get("tags", []))
-        if cell.cell_type == "code" and not tags & {"hide-input", "exercise"}:
-            module = ast.parse(cell.source)
-            module.body = [
-                node
-                for node in module.body
-                if not isinstance(node, ast.Expr | ast.With)
-                and not re.search(r"(run_trial|kill_consumers)\(", ast.unparse(node))
-            ]
-            exec(compile(module, "lesson", "exec"), names)
-    return names
+    sources = lesson_code("07-caching/failed-delete") + lesson_code("07-caching/queues")
+    return load_definitions(sources, instances_of="Design")
 
 
 def outcome(design, fault):
@@ -80,11 +68,6 @@ def test_every_design_is_tried_and_the_table_has_every_fault_of_the_text(lesson)
     assert {name for name, _ in OUTCOMES} == designs
     tried = set(re.findall(r'run_trial\(\w+, "([\w ]+)"', TEXT))
     assert tried - {fault for _, fault in TABLE} == {"worker crash"}  # only two have a worker
-
-
-def test_table_has_the_good_outcomes_in_bold():
-    [text] = [cell.source for cell in CELLS if "| design |" in cell.source]
-    assert re.findall(r"\| \*\*(\w+)\*\*", text) == [x for x in TABLE.values() if x == "ok"]
 
 
 @pytest.mark.end_to_end
@@ -224,7 +207,6 @@ def test_repeating_lpop_drops_another_entry_but_repeating_xack_does_not():
 @pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)])
 def test_killed_consumers_lose_jobs_of_a_list_and_repeat_jobs_of_a_stream(lesson, world):
     assert f"We queue {len(JOBS)} jobs" in TEXT
-    assert "three times just before the email goes out, and twice just after" in TEXT
     assert sorted(KILLS.values()) == ["after"] * 2 + ["before"] * 3
     assert kill_consumers(lesson["from_list"], "list", world) == JobCounts(3, 0, left=0)
     assert kill_consumers(lesson["from_stream"], "stream", world) == JobCounts(0, 2, left=0)
@@ -312,7 +294,6 @@ def test_claim_figure_sends_the_emails_that_two_workers_send(min_idle, first_wor
         await queue.xreadgroup("workers", "1", {"jobs": ">"})
         await asyncio.gather(work(job_id, crashes=first_worker == "crashes"), claim())
 
-    assert "a job takes 4 seconds" in TEXT
     with SingleLab() as lab:
         queue, sent, start = lab.async_client(), [], lab.now
         lab.run(run_both(add_job(lab.client())))

@@ -3,7 +3,6 @@
 Statistical checks allow four standard deviations, which chance exceeds once in 16,000 times.
 """
 
-import ast
 import math
 import random
 from statistics import fmean
@@ -11,38 +10,19 @@ from types import SimpleNamespace
 
 import pytest
 
-from book.tools.solutions import read_notebook
 from redislab import SingleLab
 from redislab.caching import Application, Arrival, Database, StaleAtMost, Workload, find_stale_read
 from redislab.caching.strategies import strategy as named_strategy
 from redislab.caching.strategies import write_then_delete
 from redislab.experiments.overload import run_avalanche, run_penetration, run_stampede
-from tests.conventions.source_files import ROOT
+from tests.notebooks.definitions import lesson_code, load_definitions
 from tests.tiers import sweep
 
 SIGMAS = 4
 SCRAPER = 1_000_000
 
 
-def load_lesson():
-    """Run the imports, constants and functions of the visible cells, without the experiments."""
-    notebook = read_notebook(ROOT / "notebooks/07-caching/stampede.ipynb")
-    names = {"__name__": "lesson"}
-    for cell in notebook.cells:
-        if cell.cell_type == "code" and cell.metadata.get("tags", []) in ([], ["hide-cell"]):
-            module = ast.parse(cell.source)
-            module.body = [node for node in module.body if is_definition(node)]
-            exec(compile(module, "<lesson>", "exec"), names)
-    return SimpleNamespace(**names)
-
-
-def is_definition(node):
-    if isinstance(node, ast.Assign):
-        return ast.unparse(node.targets[0]).isupper()
-    return not isinstance(node, ast.Expr)
-
-
-lesson = load_lesson()
+lesson = SimpleNamespace(**load_definitions(lesson_code("07-caching/stampede")))
 BLOOM = {"missing_keys": SCRAPER, "prepare": lesson.add_to_filter}
 
 # The scenario, the strategy, the options, and a part of the problem that it must have, if any.
@@ -88,7 +68,7 @@ def test_broken_strategy_is_caught_and_correct_one_passes(case):
     assert_verdict(case, seed=0)
 
 
-@pytest.mark.exhaustive(repeats="test_broken_strategy_is_caught_and_correct_one_passes")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("case", VERDICTS)
 @pytest.mark.parametrize("first_seed", range(1, 101, 10))
 def test_verdict_holds_for_100_seeds(case, first_seed):

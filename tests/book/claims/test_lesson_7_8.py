@@ -13,30 +13,26 @@ from redislab.caching import Application, Database, StaleAtMost, Workload, find_
 from redislab.caching.strategies import strategy, write_then_delete
 from redislab.testing.notebook import run_pytest
 from tests.conventions.source_files import ROOT
+from tests.notebooks.definitions import lesson_code, load_definitions, parse_definitions
 from tests.notebooks.test_exercises import Page
 from tests.tiers import sweep
 
+LESSON = "07-caching/test-your-code"
+
 
 def definitions():
-    """Run the visible cells' imports and functions in order, and yield the names after each."""
-    notebook = read_notebook(ROOT / "notebooks/07-caching/test-your-code.ipynb")
-    page = Page()
-    for cell in notebook.cells:
-        if cell.cell_type == "code" and not cell.metadata.get("tags"):
-            body = ast.parse(cell.source).body
-            kept = (node for node in body if not isinstance(node, ast.Assign | ast.Expr))
-            page.run("\n".join(map(ast.unparse, kept)))
-            yield page.cells.names
+    """Run the visible cells' definitions in order, and yield the names after each."""
+    page = Page()  # keeps each cell's source, which pytest needs to explain an assertion
+    for source in lesson_code(LESSON, solutions=False):
+        page.run(ast.unparse(parse_definitions(source)))
+        yield page.cells.names
 
 
 def solution(name):
-    """Return a function of a solution, after running its cell without the final check."""
-    cells = read_notebook(ROOT / "notebooks/07-caching/test-your-code.ipynb").cells
-    solutions = (cell.source for cell in cells if "hide-cell" in cell.metadata.get("tags", []))
-    (source,) = (each for each in solutions if f"def {name}(" in each)
-    names = {"__name__": "lesson"}
-    exec(source.rpartition("\n")[0], names)
-    return names[name]
+    """Return a function of a solution, with only the definitions of its own cell."""
+    shown = lesson_code(LESSON, solutions=False)
+    (source,) = (x for x in lesson_code(LESSON) if x not in shown and f"def {name}(" in x)
+    return load_definitions([source])[name]
 
 
 def first_with(name, steps):

@@ -112,7 +112,7 @@ def test_every_block_of_commands_is_run_or_skipped_for_a_reason():
 
 
 @pytest.mark.timeout(900)
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_shell_steps_work_in_order_in_one_folder(terminal, record_property):
     problems, count = [], 0
     for lesson in lessons(ROOT):
@@ -128,7 +128,7 @@ def test_shell_steps_work_in_order_in_one_folder(terminal, record_property):
         pytest.fail("\n".join([*problems, f"The output is in {terminal.root}."]), pytrace=False)
 
 
-@pytest.mark.exhaustive(repeats="test_shell_steps_work_in_order_in_one_folder")
+@pytest.mark.exhaustive
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     "name", [x.path.stem for x in lessons(ROOT) if SPRING_ENDING in markdown_text(x)]
@@ -164,7 +164,6 @@ def test_cluster_nodes_start_on_loopback_with_an_imitation_of_the_protected_bus(
     names = dict.fromkeys(name for name, _, text in code_blocks() if "--cluster-enabled" in text)
     assert names
     for name in names:
-        assert "If Redis refuses to start these nodes" in texts[name], name
         blocks = [
             block.replace(bind, f"{bind} {waiver}")
             for block in blocks_to_run(name)

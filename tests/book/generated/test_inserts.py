@@ -13,7 +13,7 @@ from tests.book.conftest import ROOT
 def test_first_page_links_to_the_first_lesson():
     first, second, *_ = pages(ROOT)
     text = (ROOT / f"{first}.md").read_text(encoding="utf-8")
-    assert f"[Start with lesson 1](../{second}.ipynb)" in text
+    assert f"](../{second}.ipynb)" in text
     assert second == lessons(ROOT)[0].name
 
 

@@ -9,6 +9,7 @@ from types import ModuleType
 
 from book.tools.solutions import read_notebook
 from tests.conventions.source_files import ROOT
+from tests.notebooks.definitions import load_definitions
 
 CHAPTER = ROOT / "notebooks/07-caching"
 _CLIENT = re.compile(r"\w*(caches?|client|redis|region)", re.IGNORECASE)
@@ -43,9 +44,8 @@ class Snippet:
         """Run the lesson's imports, constants and functions, up to and including this snippet."""
         module, blocks = ModuleType("lesson"), blocks_of(self.lesson)
         del module.__spec__, module.__loader__  # with None for both, formatting a traceback warns
-        for block in blocks[: blocks.index(self) + 1]:
-            body = list(filter(_is_definition, ast.parse(block.with_prefix(prefix)).body))
-            exec(compile(ast.Module(body, []), self.lesson, "exec"), vars(module))
+        sources = [block.with_prefix(prefix) for block in blocks[: blocks.index(self) + 1]]
+        load_definitions(sources, names=vars(module))
         return module
 
 
@@ -70,9 +70,3 @@ def blocks_of(lesson):
         elif not {"hide-input", "exercise", "parameters"} & set(cell.metadata.get("tags", [])):
             sources.append(cell.source)
     return [Snippet(lesson, source) for source in sources]
-
-
-def _is_definition(node):
-    if isinstance(node, ast.Assign):
-        return ast.unparse(node.targets[0]).isupper()
-    return isinstance(node, ast.Import | ast.ImportFrom | ast.FunctionDef | ast.AsyncFunctionDef)

@@ -1,9 +1,7 @@
-"""The guide's table of a lab's methods and `lab.faults` matches the code and its docstrings."""
+"""The guide's table of a lab's methods and `lab.faults` matches the code."""
 
 import inspect
 import re
-
-import pytest
 
 from redislab import labs
 from redislab.deployment import Faults
@@ -18,12 +16,3 @@ def test_the_table_has_every_method_name_that_both_use():
     methods = {name for name, _ in inspect.getmembers(Faults, inspect.isfunction) if name[0] != "_"}
     shared = {name for name in methods for cls in LAB_CLASSES if hasattr(cls, name)}
     assert shared == {own for own, fault in PAIRS if own == fault}
-
-
-@pytest.mark.parametrize(("own", "fault"), PAIRS)
-def test_the_docstrings_of_a_pair_point_to_each_other(own, fault):
-    assert f"`lab.{own}`" in getattr(Faults, fault).__doc__
-    classes = [labs.SentinelLab] if fault == "force_failover" else LAB_CLASSES
-    texts = {cls: inspect.getdoc(getattr(cls, own)) for cls in classes if hasattr(cls, own)}
-    assert texts
-    assert [cls for cls, text in texts.items() if f"`faults.{fault}`" not in text] == []

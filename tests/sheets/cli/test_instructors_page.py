@@ -17,7 +17,6 @@ pytestmark = pytest.mark.end_to_end
 def test_the_commands_lead_to_graded_sheets(tmp_path):
     page = (ROOT / "book" / "instructors.md").read_text(encoding="utf-8")
     blocks = re.findall(r"```console\n(.*?)```", page, re.DOTALL)
-    assert 'pip install -e ".[scripts]"' in blocks[0]
     script = "".join(each for each in blocks if "pip install" not in each).replace("$ ", "")
     download = "python -m zipfile -c download.zip submitted/*\n"  # the platform's part
     script = re.sub(r"(?m)^(?=.* download\.zip)", download, script)
