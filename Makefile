@@ -61,12 +61,14 @@ BY_FILE := --dist loadfile --no-loadscope-reorder
 # A browser test is long, so workers take them one by one, except for those of an `xdist_group`.
 ONE_BY_ONE := --dist loadgroup --no-loadscope-reorder
 # Runs one tier. With TESTS=, it may have no tests there, which is pytest's exit code 5.
-TIER = $(WITH_NODE) $(PY) $(call PYTEST,-$(1)) --tier $(1) $(2) $(TESTS) $(if $(filter tests,$(TESTS)),,|| [ $$? = 5 ])
+TIER = $(WITH_NODE) $(PY) $(call PYTEST,-$(1)) --tier $(1) $(2) $(CORE) $(TESTS) $(if $(filter tests,$(TESTS)),,|| [ $$? = 5 ])
+# Only `make test-core` sets this.
+CORE :=
 MORE_EXAMPLES := -m hypothesis --hypothesis-profile=sweep
 SUITE_TESTS := tests/tcl tests/persistence/test_redis_suite.py
 
 .PHONY: help book site serve lab test test-integration test-website test-all test-sweeps test-suites
-.PHONY: test-end-to-end test-real test-browser sample-site
+.PHONY: test-core test-end-to-end test-real test-browser sample-site
 .PHONY: coverage lint format notebooks bench chaos servers venv venv-test lzf programs clean
 
 help: ## list these commands
@@ -102,8 +104,11 @@ else
 	@$(WITH_NODE) $(PY) $(PYTEST) -n $(TEST_JOBS) $(BY_FILE) $(TESTS)
 endif
 
+test-core: CORE := --core
+test-core: test-integration ## run every notebook, and the slow tests in tests/core.txt, as .ci/run does
+
 # One tier at a time, so that tests which wait in real time never compete with those that compute.
-test-integration: programs sample-site test-end-to-end test-real test-browser ## run every notebook, and the next three
+test-integration: programs sample-site test-end-to-end test-real test-browser ## run every notebook, and the next three in full
 
 test-end-to-end: programs ## run the tests that play a whole story in the simulation
 	@echo "Running the end-to-end tests"
@@ -183,7 +188,7 @@ venv-test: $(VENV)/.test $(if $(filter pip,$(SERVER)),$(VENV)/.server)
 lzf: $(VENV)/.lzf ## add the extra `lzf` to .venv, which needs a C compiler
 
 programs: venv-test ## install the packages and servers that the tests need beyond .venv
-	@$(PY) -m tests.install_all $(TESTS)
+	@$(PY) -m tests.install_all $(or $(CORE),$(TESTS))
 
 $(PY):
 	@$(PYTHON) -c 'import sys, venv, ensurepip; sys.exit(sys.version_info < ($(subst .,$(COMMA),$(PYTHON_VERSION))))' 2>/dev/null || { \

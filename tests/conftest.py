@@ -15,6 +15,7 @@ from tests.waiting import TIMEOUT_SCALE
 
 pytest_plugins = [
     "pytester",
+    "tests.core",
     "tests.programs",
     "tests.stored_replies",
     "tests.tiers",

@@ -1,9 +1,9 @@
 """`make programs`: install what the tests need beyond `.venv`, before pytest starts.
 
-    python -m tests.install_all [tests/examples ...]
+    python -m tests.install_all [--core | tests/examples ...]
 
-With files or folders, this installs only what their tests need. Tests that lack something are
-skipped. With CI=1 that is an error instead, apart from what `prerequisites.py` exempts.
+With `--core`, files or folders, this installs only what those tests need. Tests that lack something
+are skipped. With CI=1 that is an error instead, apart from what `prerequisites.py` exempts.
 """
 
 import os
@@ -17,6 +17,7 @@ from typing import NamedTuple
 from benchmarks.clients import programs as clients
 from benchmarks.servers import MissingError
 from book.tools import jslint, node
+from tests import core
 from tests.browser.packages import AXE, RUNTIME, WHEELS
 from tests.clients.conftest import IOREDIS_WRITER
 from tests.conventions.source_files import ROOT
@@ -42,7 +43,7 @@ class Step(NamedTuple):
     install: Callable[[], str]
 
 
-def steps() -> Iterator[Step]:
+def steps(ci_servers: Sequence[str] = servers.CI_SERVERS) -> Iterator[Step]:
     """Yield everything that tests need, the slowest first."""
 
     def step(needed_by: str, installation: Installation) -> Step:
@@ -51,15 +52,15 @@ def steps() -> Iterator[Step]:
     yield Step("Java programs", "tests/examples", _install_java)
     yield Step("client programs", "tests/examples", _build_other_clients)
     for example in examples.EXAMPLES.values():
-        yield step("tests/examples", examples.installation(example))
-    for name in servers.CI_SERVERS if os.environ.get("CI") else [servers.REFERENCE]:
+        yield step("tests/examples/test_examples.py", examples.installation(example))
+    for name in ci_servers if os.environ.get("CI") else [servers.REFERENCE]:
         yield Step(name, "tests", partial(servers.install, name))
-    yield step("tests/testing", GREEN_THREADS)
-    yield step("tests/sheets", NBGRADER)
-    yield step("tests/platforms", REPO2DOCKER)
+    yield step("tests/testing/test_environment.py", GREEN_THREADS)
+    yield step("tests/sheets/handout/test_nbgrader.py", NBGRADER)
+    yield step("tests/platforms/test_installations.py", REPO2DOCKER)
     yield step("tests/browser", RUNTIME)
     yield step("tests/browser", WHEELS)
-    yield step("tests/website", AXE)
+    yield step("tests/website/test_accessibility.py", AXE)
     yield Step("the JavaScript linters", "tests/book", _install_linters)
     yield Step("ioredis", "tests/clients", partial(node.install, IOREDIS_WRITER.parent))
 
@@ -87,6 +88,9 @@ def run(chosen: Sequence[Step]) -> int:
 def main(paths: Sequence[str]) -> int:
     sys.stdout.write("Installing what the tests need, if anything is missing\n")
     sys.stdout.flush()
+    if "--core" in paths:
+        files = [str(file) for file in core.FILES]
+        return run([step for step in steps(servers.ADVICE_SERVERS) if is_needed(step, files)])
     return run([step for step in steps() if is_needed(step, paths or ["tests"])])
 
 

@@ -17,14 +17,7 @@ class Inventory:
         from tests.tiers import tier_of  # pytest has to import its plugins first
 
         for item in session.items:
-            mark = item.get_closest_marker("exhaustive")
-            self.cases.append(
-                {
-                    "test": item.nodeid.partition("[")[0],
-                    "tier": tier_of(item),
-                    "repeats": mark and mark.kwargs.get("repeats"),
-                }
-            )
+            self.cases.append({"test": item.nodeid, "tier": tier_of(item)})
 
 
 if __name__ == "__main__":

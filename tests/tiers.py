@@ -117,14 +117,6 @@ def tier_of_file(path: Path) -> str:
     return tier_of_marks(re.findall(r"\bmark\.(\w+)", marks.partition("parametrize(")[0]))
 
 
-def may_have_tier(path: Path, tier: str) -> bool:
-    """Return whether a run of this tier has to import a file."""
-    if TIERS.index(tier_of_file(path)) > TIERS.index(tier):
-        return False
-    # Only its mark leads into this tier, whose many labs each search all modules for clocks.
-    return tier != "end_to_end" or tier in path.read_text(encoding="utf-8")
-
-
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--tier", choices=TIERS, help="run only the tests of this tier")
 
@@ -142,10 +134,10 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_ignore_collect(collection_path: Path) -> bool | None:
-    """Leave out the files of other tiers before they are imported."""
+    """Leave out the files of later tiers before they are imported."""
     if not (_selected_tier and collection_path.match("test_*.py")):
         return None
-    return None if may_have_tier(collection_path, _selected_tier) else True
+    return _is_after_selected(tier_of_file(collection_path)) or None
 
 
 @pytest.hookimpl(tryfirst=True)

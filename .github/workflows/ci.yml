@@ -18,7 +18,7 @@ env:
   TESTS_REQUIRE_SERVERS: "1"
 
 jobs:
-  # One job for each tier. Together they run what .ci/run does without arguments.
+  # One job for each tier. They run the whole tiers, of which .ci/run alone runs only the core.
   test:
     name: ${{ matrix.title }} (make ${{ matrix.target }})
     runs-on: ubuntu-latest

@@ -49,7 +49,7 @@ def assert_refuses(server, words):
         server.admin.set("city", "Paris")
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 @pytest.mark.parametrize("has_replica", [False, True])
 def test_caption_names_the_error_that_writes_get(start, watch, has_replica):
     master = start('save "3600 1"', MINIMAL_USER)
@@ -104,7 +104,7 @@ def test_hung_server_is_not_called_down(start, watch):
     assert_says("holds")
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_caption_says_why_sentinels_could_not_fail_over(start, watch):
     master = start()
     replica = start(f"replicaof 127.0.0.1 {master.port}", "replica-priority 0")

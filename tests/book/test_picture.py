@@ -49,7 +49,7 @@ def test_without_a_website_the_command_says_how_to_build_one(tmp_path, capsys):
 @pytest.mark.site
 @pytest.mark.browser
 @pytest.mark.timeout(600)
-@pytest.mark.exhaustive(repeats="test_the_pictures_are_looping_animations_under_a_megabyte")
+@pytest.mark.exhaustive
 def test_the_command_records_every_edition(site, tmp_path):
     assert picture.main(["--site", str(site), "--output", str(tmp_path)]) == 0
     check_animations(tmp_path)

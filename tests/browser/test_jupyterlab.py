@@ -288,7 +288,7 @@ def test_view_is_live_exactly_as_long_as_its_kernel(workbench, end):
     wait_for_replay(workbench, view, ".rl-stopped")
 
 
-@pytest.mark.exhaustive(repeats="test_lesson_survives_skipping_rerunning_restarting_and_reopening")
+@pytest.mark.exhaustive
 def test_untrusted_notebook_shows_a_views_table_and_the_notice(workbench, jupyterlab):
     path = workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
     workbench.command("notebook:run-all-cells")
@@ -360,7 +360,7 @@ def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
     assert workbench.python(names).count("redislab-view") == 1
 
 
-@pytest.mark.exhaustive(repeats="test_lesson_1_runs_and_its_widgets_respond")
+@pytest.mark.exhaustive
 def test_replication_view_buttons_and_stale_read_slider_work(workbench):
     workbench.open(READ_WRITE_SPLIT_LESSON)
     view = workbench.choose("shares_view(seed)")
@@ -472,9 +472,7 @@ def test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario(workbenc
     workbench.wait_for_text(view, ".rl-clock", "10.0 s · paused")
 
 
-@pytest.mark.exhaustive(
-    repeats="test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario"
-)
+@pytest.mark.exhaustive
 def test_forking_before_a_kill_leaves_the_shard_running(workbench):
     workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
     source = "from redislab import RingLab\nlab = RingLab(seed=7, hash='md5')"

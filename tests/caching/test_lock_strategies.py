@@ -23,7 +23,7 @@ def test_broken_strategy_loses_an_update(name, fault):
     assert report.overlaps
 
 
-@pytest.mark.exhaustive(repeats="test_safe_strategy_keeps_the_data")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("name", "fault"), SAFE)
 def test_safe_strategy_keeps_the_data_over_100_seeds(name, fault):
     strategy = lock_lesson.strategy(name)

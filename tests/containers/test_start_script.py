@@ -24,9 +24,7 @@ from tests.waiting import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(400)]
 
-repeats_the_restarts = pytest.mark.exhaustive(
-    repeats="test_an_empty_master_waits_and_a_full_restart_keeps_the_new_master"
-)
+repeats_the_restarts = pytest.mark.exhaustive
 
 ROLES = ("old", "replica", "new")
 
@@ -88,7 +86,7 @@ def test_a_password_that_would_break_the_configuration_is_refused_and_not_logged
     assert "hunter2" not in result.stdout + result.stderr
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_an_empty_master_waits_and_a_full_restart_keeps_the_new_master(deployment):
     first = deployment.pods[0]
     old_id = sentinel_id(first)

@@ -50,7 +50,7 @@ def test_stored_results_are_empty_or_include_every_headline_figure():
     assert not measured or measured >= {*figures.HEADLINES, figures.DOWNLOAD}
 
 
-def test_every_renamed_row_exists_and_the_calibration_is_stated_once():
+def test_every_renamed_row_exists():
     reports = figures.load_reports(figures.RESULTS)
     measured = {row["what"] for report in reports for row in report.get("rows", ())}
     assert not measured or measured >= set(figures.ROW_NAMES)

@@ -1,16 +1,19 @@
-"""Rules about all tests together: CI leaves out only repetition, and collects only what it runs."""
+"""Rules about all tests together: CI's core is complete, and a tier collects only what it runs."""
 
 import json
+import re
 import subprocess
 import sys
 from collections import Counter
 
 import pytest
 
+from tests import core
 from tests.conventions.source_files import ROOT
-from tests.tiers import may_have_tier, tier_of_file
+from tests.tiers import TIERS, tier_of_file
 
 pytestmark = pytest.mark.end_to_end
+SLOW_TIERS = ("end_to_end", "integration", "browser")
 
 
 @pytest.fixture(scope="module")
@@ -24,14 +27,32 @@ def file_of(case):
     return case["test"].partition("::")[0]
 
 
-def test_every_test_has_a_case_in_ci_or_repeats_a_test_that_has(cases):
-    in_ci = {case["test"] for case in cases if case["tier"] != "exhaustive"}
+@pytest.fixture(scope="module")
+def slow_tests(cases):
+    return [case["test"] for case in cases if case["tier"] in SLOW_TIERS]
 
-    def is_covered(case):
-        repeats = case["repeats"] or ""
-        return bool({case["test"], repeats, f"{file_of(case)}::{repeats}"} & in_ci)
 
-    assert sorted({case["test"] for case in cases if not is_covered(case)}) == []
+def test_every_line_of_the_core_selects_a_slow_test(slow_tests):
+    known = set().union(*map(core.names_of, slow_tests))
+    assert [name for name in core.NAMES if name not in known] == []
+
+
+def test_the_core_has_a_test_from_every_folder_with_slow_tests(slow_tests):
+    def folders(tests):
+        return {test.partition("::")[0].rpartition("/")[0] for test in tests}
+
+    assert sorted(folders(slow_tests) - folders(filter(core.is_listed, slow_tests))) == []
+
+
+def test_the_core_has_every_test_of_a_stored_format(slow_tests):
+    guide = ROOT / "tests/stored/README.md"
+    # A path in its tables is relative to the guide, or to `tests/`.
+    named = re.findall(r"`(?:\.\./)?([\w/]*test_\w+\.py)`", guide.read_text(encoding="utf-8"))
+    files = {f"tests/{name}" if "/" in name else f"tests/stored/{name}" for name in named}
+    assert files
+    assert all((ROOT / file).exists() for file in files)
+    tests = [test for test in slow_tests if test.partition("::")[0] in files]
+    assert [test for test in tests if not core.is_listed(test)] == []
 
 
 def test_make_test_imports_only_files_with_unit_tests(cases):
@@ -43,7 +64,8 @@ def test_make_test_imports_only_files_with_unit_tests(cases):
 
 def test_each_tier_imports_every_file_that_has_its_tests(cases):
     needed = {(file_of(case), case["tier"]) for case in cases}
-    assert sorted(each for each in needed if not may_have_tier(ROOT / each[0], each[1])) == []
+    first_tiers = {file: TIERS.index(tier_of_file(ROOT / file)) for file, _ in needed}
+    assert sorted((file, x) for file, x in needed if TIERS.index(x) < first_tiers[file]) == []
 
 
 def test_every_package_has_unit_tests(cases):

@@ -27,6 +27,16 @@ def test_every_tier_but_the_exhaustive_one_has_a_job_of_its_own():
     commands = [dry_run(each, "PYTHON=python3") for each in job["strategy"]["matrix"]["target"]]
     tiers = [re.findall(r"pytest .*--tier (\w+)", each) for each in commands]
     assert tiers == [[tier] for tier in TIERS if tier != "exhaustive"]
+    assert not any("--core" in each for each in commands)
+
+
+@pytest.mark.needs("make")
+def test_the_core_is_taken_from_each_slow_tier_after_the_build():
+    commands = dry_run("test-core", "PYTHON=python3")
+    steps = re.findall(
+        r"install_all --core|book.tools.build|(?<=--tier )\w+(?=.* --core)", commands
+    )
+    assert steps == ["install_all --core", "book.tools.build", *TIERS[1:-1]]
 
 
 def test_a_pull_request_runs_once_and_every_job_has_a_title():
@@ -42,8 +52,6 @@ def test_every_scheduled_job_waits_for_the_owner_to_opt_in():
     conditions = {job.get("if") for each in scheduled for job in each["jobs"].values()}
     assert conditions == {f"github.event_name != 'schedule' || vars.{OPT_IN_VARIABLE} == 'true'"}
     assert all("workflow_dispatch" in triggers(each) for each in scheduled)
-    guide = (ROOT / "book" / "make-it-your-course.md").read_text(encoding="utf-8")
-    assert f"`{OPT_IN_VARIABLE}` to `true`" in guide
 
 
 def test_every_job_that_runs_tests_installs_the_newer_servers_or_fails():

@@ -1,7 +1,7 @@
 """The failover harness works in every language, and Java and Go pass their linters.
 
-CI takes one client of each language through a hung master, and the exhaustive tier adds the other
-faults and clients.
+The integration tier takes one client of each language through a hung master, and the exhaustive
+tier adds the other faults and clients.
 """
 
 import runpy

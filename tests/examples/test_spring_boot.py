@@ -2,8 +2,8 @@
 
 `LettuceClaimsTest.java`, below `spring/`, joins its tests, and checks the book's other statements.
 
-CI runs it with Sentinel and Cluster. The exhaustive tier adds the other profiles, real Redis, and
-Spring Boot 2.7 and 3.5.
+The integration tier runs it with Sentinel and Cluster. The exhaustive tier adds the other
+profiles, real Redis, and Spring Boot 2.7 and 3.5.
 """
 
 import os
@@ -167,7 +167,7 @@ def test_the_guides_java_compiles_as_pasted(folder):
 
 @pytest.mark.integration
 @pytest.mark.redis
-@pytest.mark.exhaustive(repeats="test_the_bugs_show_and_the_fixes_hold")
+@pytest.mark.exhaustive
 @pytest.mark.timeout(RUN_SECONDS_MAX)
 def test_the_guides_test_fails_in_a_cluster_without_the_refresh(folder):
     edit(folder / "src/test" / PACKAGE / "FailoverTest.java", '"sentinel"', '"cluster"')
@@ -180,7 +180,7 @@ def test_the_guides_test_fails_in_a_cluster_without_the_refresh(folder):
 
 @pytest.mark.integration
 @pytest.mark.redis
-@pytest.mark.exhaustive(repeats="test_the_bugs_show_and_the_fixes_hold")
+@pytest.mark.exhaustive
 @pytest.mark.timeout(RUN_SECONDS_MAX)
 def test_actuator_spring_session_and_redisson_do_what_the_guide_says(folder):
     for starter in ("spring-boot-starter-actuator", "spring-boot-starter-session-data-redis"):
@@ -195,7 +195,7 @@ def test_actuator_spring_session_and_redisson_do_what_the_guide_says(folder):
 
 @pytest.mark.integration
 @pytest.mark.redis
-@pytest.mark.exhaustive(repeats="test_the_bugs_show_and_the_fixes_hold")
+@pytest.mark.exhaustive
 @pytest.mark.timeout(RUN_SECONDS_MAX)
 @pytest.mark.parametrize("deployment", DEPLOYMENTS)
 def test_the_service_passes_every_published_schedule(deployment, folder, monkeypatch):

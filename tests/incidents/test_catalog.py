@@ -22,7 +22,7 @@ def one_trial_of_each_kind(name):
 
 
 @pytest.mark.parametrize("name", INCIDENTS)
-def test_incident_is_complete_and_short(name):
+def test_incident_is_complete(name):
     incident = INCIDENTS[name](0)
     assert (ROOT / f"{incident.lesson}.ipynb").is_file()
     assert incident.reports

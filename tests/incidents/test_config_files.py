@@ -12,7 +12,7 @@ from tests.versions.advice import REDIS_7, VALKEY, on_every_server
 pytestmark = pytest.mark.redis
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_file_is_read_with_the_servers_own_directives_and_defaults(advice_server):
     with ReplicationLab("redis", replicas=1) as lab:
         node = lab.replicas[0].name

@@ -122,7 +122,7 @@ def test_backups_that_the_job_replaces_in_time_cost_nothing():
         assert game.check().startswith("Resolved\n")
 
 
-@pytest.mark.exhaustive(repeats="test_backups_that_the_job_replaces_in_time_cost_nothing")
+@pytest.mark.exhaustive
 def test_fix_wins_shortly_before_the_time_is_up():
     with Game("misconf", seed=2) as game:
         game.run_for(19 * 60)

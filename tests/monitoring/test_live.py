@@ -21,7 +21,7 @@ from tests.waiting import until
 pytestmark = [pytest.mark.redis, needs_programs]
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 @pytest.mark.timeout(300)
 def test_prometheus_gets_every_metric_sees_a_hung_server_and_fires():
     # One needs a newer exporter than 1.45, and the other CONFIG GET.
@@ -81,8 +81,8 @@ def test_the_pages_flags_connect_with_tls(tmp_path):
         assert until(lambda: "\nredis_up 1\n" in exporter.get("/metrics"))
 
 
-@pytest.mark.exhaustive(repeats="test_prometheus_gets_every_metric_sees_a_hung_server_and_fires")
-@on_every_server(in_ci=[])
+@pytest.mark.exhaustive
+@on_every_server(always=[])
 @pytest.mark.timeout(1200)
 def test_every_scenario_fires_exactly_its_alerts():
     fired = {name: each["alerts"] for name, each in recordings.record(SCENARIOS).items()}
@@ -90,7 +90,7 @@ def test_every_scenario_fires_exactly_its_alerts():
     assert min(x for alerts in fired.values() for x in alerts.values()) >= recordings.CALM_SECONDS
 
 
-@pytest.mark.exhaustive(repeats="test_prometheus_gets_every_metric_sees_a_hung_server_and_fires")
+@pytest.mark.exhaustive
 @pytest.mark.timeout(1200)
 def test_with_another_seed_only_incidents_fire_alerts():
     played = nights.record(nights.names(), nights.SEED + 1)

@@ -13,10 +13,10 @@ An exercise runs as it does on the website: in `sim`, after only the cells that 
         says: one bad link
         misjudged: true
 
-CI tries the answers that are not `exhaustive`, and in `SLOW_LESSONS` only each exercise's first
-mistake. Mark an answer that a checker has ever got wrong as `misjudged`, and CI tries it in any
-lesson, unless an earlier one gets the same feedback. In CI, papermill checks every solution
-(`test_runs.py`), so they are repeated here only in the exhaustive tier.
+CI's core tries each exercise's first mistake, and papermill its solution (`test_runs.py`). The
+end-to-end tier adds the answers that are not `exhaustive`, except in `SLOW_LESSONS`. Mark an answer
+that a checker has ever got wrong as `misjudged`, and that tier tries it in any lesson, unless an
+earlier one gets the same feedback. The exhaustive tier tries the rest.
 """
 
 import gc
@@ -40,14 +40,9 @@ SLOW_LESSONS = {"cache-aside", "stampede", "on-call", "test-your-code"}
 # The cells before these exercises simulate for seconds, and leave nothing that an answer changes.
 SHARED_SETUP_LESSONS = {"cache-aside", "stampede", "test-your-code"}
 EXERCISES = [
-    pytest.param(
-        *(lesson, number, is_sweep),
-        id=f"{lesson.path.stem}-{number}{'-sweep' * is_sweep}",
-        marks=pytest.mark.exhaustive if is_sweep else (),
-    )
+    pytest.param(lesson, number, id=f"{lesson.path.stem}-{number}")
     for lesson in lessons(ROOT)
     for number in range(1, lesson.exercises + 1)
-    for is_sweep in (False, True)
 ]
 
 
@@ -55,12 +50,19 @@ def other_answers(lesson):
     return yaml.safe_load((MISTAKES_FOLDER / f"{lesson.path.stem}.yml").read_text("utf-8"))
 
 
-def runs_in_ci(answers, index, is_slow):
+def is_exhaustive(answers, index, is_slow):
     answer = answers[index]
     if answer.get("misjudged"):
         earlier = [each.get("says") for each in answers[:index] if each.get("misjudged")]
-        return answer.get("says") not in earlier
-    return index == 0 if is_slow else not answer.get("exhaustive")
+        return answer.get("says") in earlier
+    return is_slow or answer.get("exhaustive", False)
+
+
+def later_answers(lesson, number, *, exhaustive):
+    answers = other_answers(lesson)[number]
+    is_slow = lesson.path.stem in SLOW_LESSONS
+    indexes = range(1, len(answers))
+    return [answers[i] for i in indexes if is_exhaustive(answers, i, is_slow) == exhaustive]
 
 
 def tags_of(cell):
@@ -109,53 +111,69 @@ class Page:
         return feedback
 
 
-@pytest.fixture
-def short_collections():
-    """Chapter 7's checkers collect garbage after each wrong answer. Spare them what came before."""
-    gc.collect()
-    gc.freeze()
+class Exercise:
+    """An exercise on a page of its own."""
 
+    def __init__(self, lesson, number):
+        cells = [cell for cell in read_notebook(lesson.path).cells if cell.cell_type == "code"]
+        self.starter = [cell for cell in cells if "exercise" in tags_of(cell)][number - 1]
+        self.solution = cells[cells.index(self.starter) + 1]
+        assert "hide-cell" in tags_of(self.solution)
+        self.before = [
+            cell
+            for cell in cells[: cells.index(self.starter)]
+            if not tags_of(cell) & {"exercise", "hide-cell", "needs-machine"}
+        ]
+        self.page = Page(shares_setup=lesson.path.stem in SHARED_SETUP_LESSONS)
 
-@pytest.mark.end_to_end
-@pytest.mark.timeout(600)
-@pytest.mark.usefixtures("short_collections")
-@pytest.mark.parametrize(("lesson", "number", "is_sweep"), EXERCISES)
-def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_sweep, monkeypatch):
-    monkeypatch.chdir(lesson.path.parent)
-    notebook = read_notebook(lesson.path)
-    cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
-    starter = [cell for cell in cells if "exercise" in tags_of(cell)][number - 1]
-    solution = cells[cells.index(starter) + 1]
-    assert "hide-cell" in tags_of(solution)
-    before = [
-        cell
-        for cell in cells[: cells.index(starter)]
-        if not tags_of(cell) & {"exercise", "hide-cell", "needs-machine"}
-    ]
-    answers = other_answers(lesson)[number]
-    assert answers
-    is_slow = lesson.path.stem in SLOW_LESSONS
-    answers = [
-        answer
-        for index, answer in enumerate(answers)
-        if runs_in_ci(answers, index, is_slow) != is_sweep
-    ]
+    def check(self, source):
+        return self.page.check(source, self.before)
 
-    page = Page(shares_setup=lesson.path.stem in SHARED_SETUP_LESSONS)
-    try:
-        if is_sweep:
-            assert page.check(starter.source, before).outcome == "not answered"
-            feedback = page.check(solution.source, before)
-            assert feedback.outcome == "right", feedback
+    def assert_verdicts(self, answers):
         for answer in answers:
-            feedback = page.check(answer["code"], before)
+            feedback = self.check(answer["code"])
             if answer.get("right"):
                 assert feedback.outcome == "right", (answer["code"], feedback)
             else:
                 assert feedback.outcome == "wrong", (answer["code"], feedback)
                 assert answer["says"] in feedback.message
-    finally:
-        page.close_labs()
+
+
+@pytest.fixture
+def exercise(lesson, number, monkeypatch):
+    # Chapter 7's checkers collect garbage after each wrong answer. Spare them what came before.
+    gc.collect()
+    gc.freeze()
+    monkeypatch.chdir(lesson.path.parent)
+    exercise = Exercise(lesson, number)
+    yield exercise
+    exercise.page.close_labs()
+
+
+@pytest.mark.end_to_end
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize(("lesson", "number"), EXERCISES)
+def test_exercise_explains_its_first_mistake(exercise, lesson, number):
+    exercise.assert_verdicts([other_answers(lesson)[number][0]])
+
+
+@pytest.mark.end_to_end
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize(
+    ("lesson", "number"), [x for x in EXERCISES if later_answers(*x.values, exhaustive=False)]
+)
+def test_exercise_judges_other_answers(exercise, lesson, number):
+    exercise.assert_verdicts(later_answers(lesson, number, exhaustive=False))
+
+
+@pytest.mark.exhaustive
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize(("lesson", "number"), EXERCISES)
+def test_exercise_judges_its_starter_its_solution_and_the_rest(exercise, lesson, number):
+    assert exercise.check(exercise.starter.source).outcome == "not answered"
+    feedback = exercise.check(exercise.solution.source)
+    assert feedback.outcome == "right", feedback
+    exercise.assert_verdicts(later_answers(lesson, number, exhaustive=True))
 
 
 @pytest.mark.parametrize("lesson", lessons(ROOT), ids=lambda lesson: lesson.path.stem)

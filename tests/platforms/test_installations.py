@@ -48,7 +48,7 @@ def test_binders_builder_accepts_the_project(tmp_path):
     assert ("RUN", "./.binder/postBuild") in steps
 
 
-@pytest.mark.exhaustive(repeats="test_binders_builder_accepts_the_project")
+@pytest.mark.exhaustive
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("heading", INSTALLATIONS)
 def test_installation_shows_a_live_lab_and_a_chart(heading):

@@ -3,7 +3,7 @@
 This asks the package index, and installs nothing. It uses uv, because pip's `--platform` evaluates
 environment markers for the running system instead of the target.
 
-CI runs one system, so run the whole file after you change a pin.
+The integration tier tries one system, so run the whole file after you change a pin.
 """
 
 import os

@@ -47,7 +47,7 @@ def assert_whole(host, file):
         assert node.call("HEXPIRETIME h FIELDS 1 a") == [FIELD_EXPIRY]
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_a_backup_is_whole_and_harms_no_file(host):
     master = host.server()
     fill(master)
@@ -77,7 +77,7 @@ def test_a_backup_is_whole_and_harms_no_file(host):
     assert "there is no backup" in host.run("check_backup missing", status=1)
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 @pytest.mark.parametrize("diskless", ["yes", "no"])
 def test_a_replica_is_backed_up_without_tls_by_a_named_user(host, diskless):
     master = host.server()
@@ -115,7 +115,7 @@ def after_the_first_snapshot(script):
     """
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_a_clusters_backup_is_whole_or_fails(host):
     first, second = two_shards(host)
     fill(first)

@@ -13,7 +13,6 @@ from tests.waiting import until
 
 pytestmark = pytest.mark.integration
 
-CHEAP = "tests/procedures/test_failover_risks.py::test_every_check_fails_on_each_risk"
 STRICT = "set -euo pipefail; "
 
 
@@ -98,7 +97,7 @@ def test_the_patches_of_one_release_may_be_mixed(host):
     assert problems(host, f"{patched}{STRICT}wait_until check_replication", **variables) == []
 
 
-@pytest.mark.exhaustive(repeats=CHEAP)
+@pytest.mark.exhaustive
 @on_every_server()
 def test_masterauth_is_judged_as_the_master_judges_it(host):
     master, replica = host.server(), host.server("masterauth wrong")
@@ -146,7 +145,7 @@ def test_masterauth_is_judged_as_the_master_judges_it(host):
     assert_judged("", "any-secret", is_accepted=False)
 
 
-@pytest.mark.exhaustive(repeats=CHEAP)
+@pytest.mark.exhaustive
 @on_every_server()
 def test_sentinels_and_expired_certificates_count_and_silent_nodes_are_skipped(host):
     master = host.server()
@@ -160,7 +159,7 @@ def test_sentinels_and_expired_certificates_count_and_silent_nodes_are_skipped(h
     assert [text.split()[3] for text, _ in found] == [str(expired), str(sentinel)]
 
 
-@pytest.mark.exhaustive(repeats=CHEAP)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("advice_server", [REDIS_8, VALKEY], indirect=True)
 def test_a_sentinel_that_an_upgrade_skipped_is_reported(old_program, host, advice_server):
     master = host.server()

@@ -68,7 +68,7 @@ def test_a_switchover_with_sentinel(record_property):
         assert "replicaof" in shell.step(f'cat "$(info_field {address(old)} config_file)"')
 
 
-@pytest.mark.exhaustive(repeats="test_a_slow_switchover_with_sentinel")
+@pytest.mark.exhaustive
 @pytest.mark.redis
 @on_every_server()
 def test_the_sentinels_follow_a_swap_by_themselves(record_property):

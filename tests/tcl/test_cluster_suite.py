@@ -46,7 +46,7 @@ TEST_COUNT_BY_UNIT = {
 TIMEOUT_S = 1800.0
 
 
-@pytest.mark.exhaustive(repeats="test_our_nodes_pass_the_cluster_units_of_the_main_suite")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("units", MIN_PASSES_BY_UNIT_GROUP, ids=" ".join)
 def test_our_nodes_pass_the_cluster_suite(units: tuple[str, ...], source: Path) -> None:
     outcome = run_cluster_units(source, units, OUR_PROGRAM, TIMEOUT_S)

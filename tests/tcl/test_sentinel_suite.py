@@ -63,7 +63,7 @@ def test_every_combination_passes_the_core_units(combination: str, unit: str, so
     check_unit_passes(source, combination, unit)
 
 
-@pytest.mark.exhaustive(repeats="test_every_combination_passes_the_core_units")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("unit", TEST_COUNT_BY_EXTRA_UNIT)
 def test_our_sentinels_pass_every_other_unit(unit: str, source: Path) -> None:
     check_unit_passes(source, "our Sentinels over real servers", unit)

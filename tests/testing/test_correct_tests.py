@@ -115,7 +115,7 @@ def test_a_broken_tls_connection_counts_too(project):
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.exhaustive(repeats="test_the_faults_that_break_connections")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("case", [*BODIES.items(), *OTHER_STYLES], ids=lambda case: case[0])
 def test_each_fault_fifty_times(project, case):
     assert_all_pass(project, [case], 25)

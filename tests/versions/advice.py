@@ -1,6 +1,6 @@
 """Pytest plugin that runs a test of the book's advice with each server that readers install.
 
-    @on_every_server(in_ci=[VALKEY])
+    @on_every_server(always=[VALKEY])
     def test_the_steps_keep_every_key(): ...
 
 While the test runs, labs in the world "redis" start that server, and its programs are first on the
@@ -21,12 +21,12 @@ from tests.versions.packages import ADVICE_SERVERS, programs_folder
 REDIS_7, REDIS_8, VALKEY = ADVICE_SERVERS
 
 
-def on_every_server(in_ci: Iterable[str] = (REDIS_7,)):
-    """Repeat a test for each server. The cases of servers that aren't in `in_ci` are exhaustive.
+def on_every_server(always: Iterable[str] = (REDIS_7,)):
+    """Repeat a test for each server. The cases of servers that aren't in `always` are exhaustive.
 
-    To choose CI's cases together with other parameters, parametrize `advice_server` indirectly.
+    To choose those cases together with other parameters, parametrize `advice_server` indirectly.
     """
-    cases = pytest.mark.parametrize("advice_server", sweep(ADVICE_SERVERS, in_ci), indirect=True)
+    cases = pytest.mark.parametrize("advice_server", sweep(ADVICE_SERVERS, always), indirect=True)
     return lambda test: pytest.mark.usefixtures("advice_server")(cases(test))
 
 

@@ -122,7 +122,7 @@ def test_a_users_project_passes(tmp_path):
     assert re.search(r"(?m)^4 passed, 7 deselected", output), output
 
 
-@pytest.mark.exhaustive(repeats="test_a_users_project_passes")
+@pytest.mark.exhaustive
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     ("world", "prelude"),

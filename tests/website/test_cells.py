@@ -354,9 +354,7 @@ def test_edits_survive_a_removed_cell_a_second_tab_and_a_refusing_storage(reader
 
 @pytest.mark.translated
 @pytest.mark.usefixtures("labs")
-@pytest.mark.exhaustive(
-    repeats="test_edits_survive_a_removed_cell_a_second_tab_and_a_refusing_storage"
-)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("refusal", ["blocked", "full"])
 def test_unsaved_work_says_so_in_chinese(reader, refusal, tmp_path):
     check_unsaved_work_says_so(reader, LESSON, "zh/", refusal, tmp_path)

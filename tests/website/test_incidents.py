@@ -99,7 +99,7 @@ def check_game_can_be_resumed_after_leaving_the_page(reader):
     assert reader.run(briefing) == with_seed
 
 
-@pytest.mark.exhaustive(repeats="test_play_an_incident_to_its_debrief")
+@pytest.mark.exhaustive
 @pytest.mark.timeout(900)
 def test_every_incident_opens_and_has_a_debrief(reader):
     reader.open("book/incidents.html")

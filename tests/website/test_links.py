@@ -56,7 +56,7 @@ def test_every_recorded_lab_has_a_link(site):
     ] == []
 
 
-@pytest.mark.exhaustive(repeats="test_copied_link_opens_the_same_moment_and_a_damaged_one_says_so")
+@pytest.mark.exhaustive
 @pytest.mark.site
 def test_link_of_every_recorded_lab_opens_the_same_state(site):
     problems = []

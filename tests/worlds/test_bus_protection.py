@@ -52,7 +52,7 @@ def test_our_server_gets_no_waiver():
 
 # Redis 8 takes an unknown directive for a module's, so it rejects it later than the others do.
 @pytest.mark.redis
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_only_a_server_that_knows_the_directive_gets_the_waiver(tmp_path):
     server = real_server()
     imitation = real_server(imitate_protected_bus(tmp_path / "redis-server", server.path))

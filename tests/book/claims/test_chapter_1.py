@@ -88,7 +88,7 @@ def test_our_server_matches_the_recorded_growth_but_is_low_for_a_skip_list():
         ]
 
 
-@on_every_server(in_ci=[REDIS_7, VALKEY])
+@on_every_server(always=[REDIS_7, VALKEY])
 def test_encodings_change_at_the_limits_in_the_table_and_never_back(advice_server, lab):
     client = lab.client(decode_responses=True)
 
@@ -199,7 +199,7 @@ def test_benchmark_report_has_the_lines_that_the_lesson_explains(lab):
         assert label in header + summary
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_newer_servers_need_less_memory_for_a_key(advice_server, lab):
     client = lab.client()
     client.set("user:0000042", "x" * 100)
@@ -212,7 +212,7 @@ def test_newer_servers_need_less_memory_for_a_key(advice_server, lab):
     assert cost > 80 if advice_server == REDIS_7 else 45 < cost < 75
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_only_valkey_flushes_in_the_background_and_a_synchronous_flush_lowers_rss(
     advice_server, lab
 ):
@@ -248,7 +248,7 @@ def test_keys_are_gone_after_their_ttl_and_after_a_crash(advice_server, lab):
     assert lab.client().keys() == []
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_activedefrag_returns_pages_unless_the_build_has_another_allocator(advice_server, lab):
     client = lab.client(decode_responses=True)
     defaults = client.config_get("active*")

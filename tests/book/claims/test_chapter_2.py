@@ -220,7 +220,7 @@ def test_plain_redis_py_reads_from_replicas_and_falls_back_to_the_master(caplog)
             client.close()
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_the_listed_defaults_hold_except_for_valkeys_backlog(advice_server):
     text = lesson_text("how-replicas-sync") + lesson_text("persistence")
     lists = re.findall(r"(?s)defaults in Redis 7.0:\n\n```text\n(.*?)```", text)
@@ -232,7 +232,7 @@ def test_the_listed_defaults_hold_except_for_valkeys_backlog(advice_server):
         assert default.client().config_get(*listed) == configured.client().config_get(*listed)
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_newer_replicas_buffer_the_writes_during_a_full_resync(advice_server):
     config = {"dual-channel-replication-enabled": "yes"} if advice_server == VALKEY else {}
     with ReplicationLab("redis", replicas=0, config=config) as lab:
@@ -252,7 +252,7 @@ def test_newer_replicas_buffer_the_writes_during_a_full_resync(advice_server):
         client.config_set("save", "")
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_only_valkeys_check_aof_rejects_a_healthy_base_file(advice_server):
     with SingleLab("redis", config={"appendonly": "yes"}) as lab:
         folder = lab.client(decode_responses=True).config_get("dir")["dir"]

@@ -206,7 +206,7 @@ def test_server_starts_empty_if_appendonly_is_only_added_to_its_file():
         assert lab.client(server).dbsize() == 0
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_the_lessons_acl_rules_are_enough_for_a_failover():
     path = ROOT / "notebooks/03-sentinel/passwords.ipynb"
     cells = json.loads(path.read_text(encoding="utf-8"))["cells"]

@@ -222,7 +222,7 @@ def test_a_replica_hides_moved_keys_before_and_after_a_failover_except_on_valkey
         assert delay_ms < 500 if advice_server == VALKEY else 450 < delay_ms <= 1000
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_only_valkey_prints_primary_and_can_have_more_databases(advice_server):
     is_valkey = advice_server == VALKEY
     config = {"cluster-databases": 2} if is_valkey else {}

@@ -18,7 +18,7 @@ def lab(advice_server):
         yield lab
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_only_valkey_frees_lazily_by_default(lab, advice_server):
     switches = lab.client(decode_responses=True).config_get("lazyfree-lazy-*")
     assert list(switches.values()) == ["yes" if advice_server == VALKEY else "no"] * 5
@@ -33,12 +33,12 @@ def test_only_valkey_frees_lazily_by_default(lab, advice_server):
             assert not lazily_freed(client)
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_these_builds_have_no_bloom_filter(lab):
     assert "unknown command" in lab.cli("BF.ADD filter tea")
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_each_newer_server_has_its_own_compare_and_delete(lab, advice_server):
     for server, command in {REDIS_8: "DELEX lock IFEQ", VALKEY: "DELIFEQ lock"}.items():
         lab.cli("SET lock alice")
@@ -46,7 +46,7 @@ def test_each_newer_server_has_its_own_compare_and_delete(lab, advice_server):
         assert (replies == ["(integer) 0", "(integer) 1"]) == (server == advice_server)
 
 
-@on_every_server(in_ci=[VALKEY])
+@on_every_server(always=[VALKEY])
 def test_redis_py_keeps_a_local_cache_only_with_a_newer_redis(lab, advice_server):
     options = {"protocol": 3, "cache_config": CacheConfig(), "retry": None}
     with redis.Redis(lab.node.host, lab.node.port, **options) as client:

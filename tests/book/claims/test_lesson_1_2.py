@@ -40,7 +40,7 @@ def counters_of_a_burst(config):
     return {name: after[name] - before[name] for name in before if isinstance(before[name], int)}
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_one_round_serves_many_sockets_with_a_read_and_a_write_for_each(advice_server):
     grown = counters_of_a_burst({})
     assert CLIENTS <= grown["total_reads_processed"] < 1.5 * CLIENTS
@@ -50,7 +50,7 @@ def test_one_round_serves_many_sockets_with_a_read_and_a_write_for_each(advice_s
         assert grown["eventloop_cycles"] < CLIENTS / 2
 
 
-@on_every_server(in_ci=[REDIS_7, REDIS_8, VALKEY])
+@on_every_server(always=[REDIS_7, REDIS_8, VALKEY])
 def test_io_threads_write_and_only_redis_7_needs_a_setting_to_make_them_read(advice_server):
     config = {"io-threads": 2}
     if advice_server == VALKEY:

@@ -143,10 +143,8 @@ def test_subscriber_that_falls_too_far_behind_is_disconnected(lab):
     assert "output buffer limits" in lab.log()
 
 
-@pytest.mark.exhaustive(
-    repeats="tests/experiments/test_two_level.py::test_bound_holds_in_every_failure_and_reads_recover"
-)
-@on_every_server(in_ci=())
+@pytest.mark.exhaustive
+@on_every_server(always=())
 @pytest.mark.parametrize("failure", FAILURES)
 def test_failure_defeats_plain_tracking_but_not_the_bounds(failure):
     bounded = [Design(HeartbeatCopies, via) for via in CHANNELS] + [Design(ExpiringCopies)]

@@ -106,7 +106,7 @@ def test_a_master_that_stays_down_and_asks_for_its_role_gets_the_data_back(netwo
     assert first.ask("GET owner") == ["shop"]
 
 
-@pytest.mark.exhaustive(repeats="test_a_master_that_returns_empty_and_unnoticed_wipes_its_replica")
+@pytest.mark.exhaustive
 @on_every_server()
 def test_a_first_pod_that_always_starts_as_master_accepts_writes_and_loses_them(network):
     first, second, sentinel = start_watched_pair(network, by_name=True)
@@ -126,7 +126,7 @@ def check_quorum(pod):
     return " ".join(pod.ask("SENTINEL CKQUORUM mymaster", SENTINEL))
 
 
-@pytest.mark.exhaustive(repeats="test_a_stable_id_or_name_replaces_the_old_sentinel")
+@pytest.mark.exhaustive
 @on_every_server()
 def test_dead_sentinels_pile_up_until_no_majority_is_left(network):
     master, _ = start_pair(network)
@@ -183,9 +183,7 @@ def test_a_replica_copies_the_stranger_at_a_stale_address_unless_it_has_a_name_o
     assert careful.ask("GET owner") == by_name.ask("GET owner") == ["shop"]
 
 
-@pytest.mark.exhaustive(
-    repeats="test_a_replica_copies_the_stranger_at_a_stale_address_unless_it_has_a_name_or_password"
-)
+@pytest.mark.exhaustive
 @on_every_server()
 def test_sentinel_turns_the_stranger_at_a_replicas_old_address_into_a_replica(network):
     _, replica, sentinel = start_watched_pair(network)
@@ -206,7 +204,7 @@ def test_slow_dns_causes_tilt(network):
     assert "sentinel_tilt:1" in sentinel.ask("INFO sentinel", SENTINEL)
 
 
-@pytest.mark.exhaustive(repeats="test_slow_dns_causes_tilt")
+@pytest.mark.exhaustive
 @on_every_server()
 def test_tilt_delays_the_failover_until_dns_has_recovered(network):
     master, replica, sentinel = start_watched_pair(network, by_name=True)
@@ -222,7 +220,7 @@ def test_tilt_delays_the_failover_until_dns_has_recovered(network):
     assert sentinel.log().index("-tilt #tilt mode exited") < sentinel.log().index("+sdown master")
 
 
-@pytest.mark.exhaustive(repeats="test_slow_dns_causes_tilt")
+@pytest.mark.exhaustive
 @on_every_server()
 def test_a_sentinel_with_addresses_fails_over_however_slow_dns_is(network):
     master, replica, sentinel = start_watched_pair(network)

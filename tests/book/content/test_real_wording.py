@@ -112,14 +112,14 @@ def test_code_calls_a_program_real_only_if_redis_is_installed(lesson):
 
 
 @pytest.mark.parametrize("lesson", LESSON_PARAMS)
-def test_text_that_calls_an_output_real_says_that_it_needs_redis_installed(lesson):
+def test_text_that_calls_an_output_real_has_code_that_looks_for_redis(lesson):
     for text, code in introductions(lesson):
         if REAL_PROGRAM.search(text) and not text.startswith(TRUE_IN_EVERY_BUILD):
             assert "server_here()" in code, text
 
 
 @pytest.mark.parametrize("lesson", LESSON_PARAMS)
-def test_a_cell_under_try_it_on_real_redis_says_that_it_needs_redis_installed(lesson):
+def test_a_cell_under_try_it_on_real_redis_looks_for_redis(lesson):
     cells = read_cells(lesson.path)
     [index] = [n for n, cell in enumerate(cells) if "## Try it on real Redis\n" in cell.source]
     _, next_heading, _ = (

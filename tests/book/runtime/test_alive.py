@@ -13,6 +13,7 @@ from tests.lessons.openings import opening_recording, taken_over
 from tests.prerequisites import skip_or_fail
 from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE
+from tests.website.lesson_page import LessonPage
 from tests.website.visitor import Visitor
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]
@@ -60,7 +61,7 @@ def wait_for_drawing_text(reader, text):
     reader.wait(script.format(text), LAB_START_TIMEOUT_SECONDS)
 
 
-@pytest.mark.exhaustive(repeats="test_lab_starts_from_a_nodes_menu_and_then_works_offline")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "size",
     [LAPTOP_SIZE, PHONE_SIZE],
@@ -150,7 +151,7 @@ return frame().then(frame).then(() => [scrollY, stage.getBoundingClientRect().to
 """Returns the scroll offset and the drawing's position, after the browser has done layout."""
 
 
-@pytest.mark.exhaustive(repeats="test_recording_resumed_midway_can_take_a_different_course")
+@pytest.mark.exhaustive
 def test_replication_lab_keeps_running_after_its_master_is_killed(reader, labs):
     reader.open(REPLICATION_LESSON)
     take_over(reader)
@@ -168,11 +169,14 @@ def test_replication_lab_keeps_running_after_its_master_is_killed(reader, labs):
     assert reader.browser_errors() == []
 
 
-def test_lab_rejects_an_invalid_number_and_its_python_agrees_with_cpython(reader, labs, capsys):
+def test_ring_gets_a_node_and_a_chart_follows_an_edited_cell(reader, labs, capsys):
     reader.open(RING_LESSON)
     take_over(reader)
     check_invalid_number_field_shows_an_error_and_reverts(reader)
+    check_added_node_is_drawn(reader)
     check_same_seed_gives_the_same_journal_in_cpython_and_in_the_browser(reader, capsys)
+    check_chart_follows_an_edit(LessonPage(reader.browser))
+    assert reader.browser_errors() == []
 
 
 def check_invalid_number_field_shows_an_error_and_reverts(reader):
@@ -182,9 +186,31 @@ def check_invalid_number_field_shows_an_error_and_reverts(reader):
         reader.wait(f"return {ERROR_TEXT_EXPRESSION}") == 'The field "weight" takes a whole number.'
     )
     assert field.get_property("value") == "1"
+
+
+def check_added_node_is_drawn(reader):
+    field = reader.run("return document.querySelector('.lab-living .rl-controls [type=text]')")
+    field.clear()
+    field.send_keys("newcomer")
     press(reader, "add")
+    wait_for_drawing_text(reader, "newcomer")
     assert reader.run(f"return {ERROR_TEXT_EXPRESSION}") == ""
-    assert reader.browser_errors() == []
+
+
+def check_chart_follows_an_edit(page):
+    """Make every read a miss, so that the lesson's chart of hit rates falls to zero."""
+    cell, chart = page.find("def read_page"), page.find("hit_rate_chart(reads")
+    best_hit_rate = (
+        "const chart = cells[arguments[0]].querySelector('.lab-chart');"
+        "chart.scrollIntoView({behavior: 'instant'});"
+        "const traces = chart.querySelector('.js-plotly-plot')?.data ?? chart.data;"
+        "return traces && [Math.max(...traces[0].y)]"
+    )
+    assert page.wait(best_hit_rate, chart) > [0]
+    page.edit(cell, page.cells()[cell]["code"].replace("return True", "return False"))
+    assert page.cells()[chart]["stale"]
+    assert page.run_cell(chart)["error"] == ""
+    assert page.wait(best_hit_rate, chart) == [0]
 
 
 ERROR_TEXT_EXPRESSION = "document.querySelector('.lab-living .rl-complaint').textContent"
@@ -209,7 +235,7 @@ def master_in(boxes):
     return next(box[:7] for box in boxes if box[7:].startswith("master"))
 
 
-@pytest.mark.exhaustive(repeats="test_recording_resumed_midway_can_take_a_different_course")
+@pytest.mark.exhaustive
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("page", [f"{lesson.name}.html" for lesson in lessons(ROOT)])
 def test_every_recording_can_be_resumed_as_a_live_lab(reader, site, labs, page):

@@ -45,7 +45,7 @@ def new_shop(lab, tmp_path, monkeypatch):
     return start
 
 
-@on_every_server(in_ci=[REDIS_8])
+@on_every_server(always=[REDIS_8])
 def test_the_shop_stays_fresh_through_updates_lost_replies_bursts_and_deploys(lab, new_shop):
     shop, prices = new_shop(), count(101)
     assert shop.page("kitchen", 1) == "Kettle $40, Toaster $30, Mug $8"
