@@ -18,7 +18,7 @@ Outgoing messages:
 
 | type | fields | sent when |
 | --- | --- | --- |
-| "grow" | "frames", "events", "meta", "lists" | the run has advanced |
+| "grow" | "frames", "kept", "events", "meta", "lists" | the run has advanced |
 | "all" | "recording" | the run was replaced, or a front end sent "hello" |
 | "clock" | "turn" | time starts, steps or stops: the next step number to request, or null |
 | "controls" | "controls" | a front end sent "hello", or other controls are featured or offered |
@@ -54,8 +54,9 @@ all of this. Its `render({model, el})` needs a model with `get("recording")`
 A "grow" message is a delta. A frame's "state" has only what differs from the previous frame, unless
 "whole" is set. "events" is {"keep": the number of earlier events that are still valid, "add":
 [...]}, and "meta" has the changed entries. A long list in the metadata that changed only near its
-end is in "lists" instead, in the same form as "events". `grow` in `redislab-view.js` applies the
-delta.
+end is in "lists" instead, in the same form as "events". If the recorder has made room, "kept" has
+the times of the frames that are left, so that the front end has the same past as Python. `grow` in
+`redislab-view.js` applies the delta.
 """
 
 from __future__ import annotations
@@ -95,6 +96,7 @@ class Channel:
         self._state: Mapping[str, Json] | None = None
         self._events: tuple[Event, ...] = ()
         self._meta: Mapping[str, Json] = {}
+        self._thinnings = 0
         view.channels.append(self)
         if self._panel is not None:
             self._panel.listen(post)
@@ -149,6 +151,8 @@ class Channel:
                 "type": "grow",
                 "frames": [self._frame_delta(each) for each in frames],
             }
+            if recorder.thinnings != self._thinnings:
+                self._thinnings, message["kept"] = recorder.thinnings, [*recorder.times]
             events, meta = recorder.events, recorder.meta
             if events != self._events:
                 keep = _common_prefix_length(self._events, events)
@@ -166,6 +170,7 @@ class Channel:
             self._post(message)
 
     def _serialize_recording(self) -> Message:
+        self._thinnings = self._view.recorder.thinnings
         recording = self._view.recording
         self._state = recording.frames[-1].state if recording.frames else None
         self._events, self._meta = recording.events, recording.meta

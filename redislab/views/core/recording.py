@@ -10,12 +10,14 @@ in `live` and `redis`.
 """
 
 import json
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from redislab.i18n import ENGLISH, current_language
 from redislab.views.core.event_texts import event_texts
+from redislab.views.core.thinning import discrete_parts, frames_to_keep
 from redislab.worlds.base import Event
 
 type Json = bool | int | float | str | list[Json] | tuple[Json, ...] | dict[str, Json] | None
@@ -24,6 +26,7 @@ FORMAT_VERSION = 1
 TIME_DIGITS = 6  # a microsecond: finer than anything a view can show
 ROUNDING_SECONDS = 0.5 * 10**-TIME_DIGITS  # the most that the time of a frame or a link is off
 FRAMES_MAX = 600  # about 100 kB of JSON for a server view
+_PAST_KEYS = ("event_texts", "origin")  # the metadata that a fork takes over with the frames
 
 
 def as_float(value: Json) -> float:
@@ -135,12 +138,13 @@ class Recorder:
     """Builds a recording frame by frame while a lab runs.
 
     `sample` returns the current state, and `now` returns the lab's time in seconds. At most
-    `frames_max` frames are kept: beyond that, every second frame is dropped, so that a long run
-    keeps its full length at half the detail instead of losing its beginning. `late_meta` computes
-    the expensive part of `meta`, which is needed only for a complete recording.
+    `frames_max` frames are kept besides those at which something changed (`thinning.py`). In a
+    recording of steps, every frame is a change, so the last `frames_max` are kept. `late_meta`
+    computes the expensive part of `meta`, which is needed only for a complete recording.
 
     Attributes:
         revision: A counter that increases with every change to the recording.
+        thinnings: How many times frames have been dropped.
     """
 
     def __init__(
@@ -163,11 +167,13 @@ class Recorder:
         self._meta = dict(meta or {})
         self._frames_max = frames_max
         self._frames: list[Frame] = []
+        self._marks: list[int] = []  # of the first frames; the rest are computed when it is full
         self._events: list[Event] = []
         self._lab_events: list[Event] = []  # as received, with unrounded times
         self._listeners: list[Callable[[Frame], Any]] = []
         self._late_meta = late_meta
         self.revision = 0
+        self.thinnings = 0
 
     def sample(self) -> Frame:
         """Record the current state and return the frame."""
@@ -181,10 +187,7 @@ class Recorder:
             raise ValueError(f"a frame at {frame.time} s after one at {self._frames[-1].time} s")
         self._frames.append(frame)
         if len(self._frames) > self._frames_max:
-            self._frames = [*self._frames[:-1:2], self._frames[-1]]
-            opens = self._meta.get("open")  # the index of the frame at which a page opens
-            if isinstance(opens, int):
-                self._meta["open"] = opens // 2
+            self._make_room()
         self.revision += 1
         for listener in self._listeners:
             listener(frame)
@@ -231,6 +234,11 @@ class Recorder:
         return self._frames[-1] if self._frames else None
 
     @property
+    def times(self) -> list[float]:
+        """The time of each frame, as front ends get it."""
+        return [round(frame.time, TIME_DIGITS) for frame in self._frames]
+
+    @property
     def events(self) -> tuple[Event, ...]:
         """The events so far."""
         return tuple(self._events)
@@ -256,9 +264,33 @@ class Recorder:
             raise ValueError("this recorder already has frames")
         self._frames = [frame for frame in recording.frames if frame.time <= until]
         self._events = [event for event in recording.events if event.time <= until]
-        if "event_texts" in recording.meta:
-            self.set_meta(event_texts=recording.meta["event_texts"])
+        self._meta |= {name: recording.meta[name] for name in _PAST_KEYS if name in recording.meta}
         self.revision += 1
+
+    def _make_room(self) -> None:
+        frames, opens = self._frames, self._meta.get("open")  # the index at which a page opens
+        kept: list[int] | None
+        if self._meta.get("pace") == "steps":
+            kept = list(range(len(frames) - self._frames_max, len(frames)))
+        else:
+            self._marks += map(self._mark, frames[len(self._marks) :])
+            pinned = [opens] if isinstance(opens, int) and opens < len(frames) else []
+            times = [frame.time for frame in frames]
+            kept = frames_to_keep(times, self._marks, self._frames_max, pinned)
+            if kept is None:
+                return
+            self._marks = [self._marks[at] for at in kept]
+            if kept[0] > 0:  # the reader's clock goes on counting from the real beginning
+                self._meta.setdefault("origin", round(times[0], TIME_DIGITS))
+        self._frames = [frames[at] for at in kept]
+        if isinstance(opens, int):
+            self._meta["open"] = bisect_left(kept, opens)
+        self.thinnings += 1
+
+    def _mark(self, frame: Frame) -> int:
+        """Return a value that differs from the previous frame's if something changed in between."""
+        events = bisect_right(self._events, frame.time, key=lambda event: event.time)
+        return hash((events, discrete_parts(self._kind, frame.state)))
 
     def _translate(self, events: Iterable[Event]) -> None:
         if current_language() != ENGLISH:

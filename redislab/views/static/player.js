@@ -15,6 +15,7 @@ const MOTION_MIN = 0.2; // display seconds; less than this would look frozen if 
 const STEP_SECONDS_MIN = 4; // even under a short caption, a moving picture takes time to look at
 const STEP_SHARE_SHOWN = 0.9; // how far into a step the step buttons stop
 const STILL_SECONDS = 0.1; // a recording that is shorter, and has one caption, is a still picture
+const FRAME_AGE_MAX = 1; // lab seconds for which a frame may stand in a paused picture
 const CATCH_UP = 1.25; // how much faster than its simulation the player may move
 // These are seconds of real time.
 const SIMULATION_LAG = 0.2; // two steps of the simulation
@@ -64,6 +65,8 @@ export class Player {
   #story = [];
   /** @type {{count: number, last?: object}} the frames that `#story` covers */
   #covered = { count: 0 };
+  /** @type {Recording["frames"]} the frames that `times` belongs to, since a recording changes in place */
+  #measured = [];
   #wording = ""; // of the step that `unread` refers to
   #answersDue = 0; // updates to show at once, because one of them answers the reader
   #stopping = false; // the simulation was asked to stop, and a step may still arrive
@@ -142,9 +145,11 @@ export class Player {
    */
   update(recording) {
     const shownTime = this.times[this.index];
+    const dropped = this.times[this.#measured.indexOf(recording.frames[0])] ?? 0; // if the timeline now begins later
+    this.clock = Math.max(this.clock - dropped, 0);
     this.recording = recording;
     this.#measure();
-    const wasThinned = this.times[this.index] !== shownTime && this.clock <= this.seconds;
+    const wasThinned = (dropped > 0 || this.times[this.index] !== shownTime) && this.clock <= this.seconds;
     if (wasThinned) this.index = this.#indexAt(this.clock);
     if (this.following && this.realTime && !this.playing && !this.#pausedByReader) this.#animate();
     const isAnswer = this.#answersDue > 0;
@@ -161,6 +166,16 @@ export class Player {
     this.unread = null;
     this.following = this.live && seconds >= this.seconds - 1e-6;
     this.#moveTo(seconds);
+  }
+
+  /**
+   * Go to a moment that the reader has picked. Where frames are far apart, that is the last one's own
+   * moment, because its numbers would be false at any other.
+   * @param {number} seconds since the first frame
+   */
+  pickTime(seconds) {
+    const frameTime = this.times[this.#indexAt(Math.max(seconds, 0))] ?? seconds;
+    this.seekTime(seconds - frameTime > FRAME_AGE_MAX ? frameTime : seconds);
   }
 
   /** @param {number} index of a frame */
@@ -230,8 +245,10 @@ export class Player {
   }
 
   toggle() {
-    if (this.playing) this.pause();
-    else if (this.startLab && this.seconds < STILL_SECONDS && this.story.length <= 1) this.startLab();
+    if (this.playing) {
+      this.pause();
+      if (this.clock - this.times[this.index] > FRAME_AGE_MAX) this.snapToFrame();
+    } else if (this.startLab && this.seconds < STILL_SECONDS && this.story.length <= 1) this.startLab();
     else this.play();
   }
 
@@ -265,6 +282,7 @@ export class Player {
 
   #measure() {
     const { frames, meta } = this.recording;
+    this.#measured = [...frames];
     this.steps = meta.pace === "steps";
     this.zero = this.steps ? 0 : frames[0]?.time ?? 0;
     this.times = frames.map((frame, index) => (this.steps ? index : frame.time - this.zero));

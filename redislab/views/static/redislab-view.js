@@ -50,8 +50,6 @@ import { ignoreScrollingTouches } from "./touch-sliders.js";
 
 const TICK_MS = 100; // TICK_SECONDS in timed.py
 const CLICK_MS_MAX = 5000; // in case the release is never reported
-const FRAMES_MAX = 1200; // of a live view; twice what Python keeps, so its recording arrives intact
-const RECENT_FRAMES = 200; // these are never thinned
 // Charts of results, whose first frame is empty. They open on their last frame.
 const RESULT_KINDS = ["benchmark", "durability", "server", "spacetime", "stale"];
 
@@ -329,15 +327,14 @@ function metronome(send, player) {
 // ---- anywidget -------------------------------------------------------------------------------
 
 /** Put what is new into a recording. `views/core/channel.py` says what a message has. */
-export function grow(recording, { frames, events, meta, lists = {} }) {
+export function grow(recording, { frames, kept, events, meta, lists = {} }) {
   for (const { time, state, whole } of frames) {
     const before = whole ? {} : recording.frames.at(-1)?.state;
     recording.frames.push({ time, state: { ...before, ...state } });
   }
-  // Like Python's Recorder, keep the whole run at less detail. Steps are counted, so none may be missing.
-  if (recording.frames.length > FRAMES_MAX && recording.meta.pace !== "steps") {
-    const firstRecent = recording.frames.length - RECENT_FRAMES;
-    recording.frames = recording.frames.filter((_, index) => index % 2 === 0 || index >= firstRecent);
+  if (kept) {
+    const times = new Set(kept);
+    recording.frames = recording.frames.filter(({ time }) => times.has(time));
   }
   if (events) recording.events = [...recording.events.slice(0, events.keep), ...events.add];
   if (meta) recording.meta = { ...recording.meta, ...meta };

@@ -44,7 +44,7 @@ export function timeSlider(stage, player) {
     oninput() {
       const wanted = Number(input.value); // pausing redraws the slider
       player.pause();
-      player.seekTime(wanted);
+      player.pickTime(wanted);
     },
     // The slider covers the drawing, and with it the tooltips.
     onpointermove(/** @type {PointerEvent} */ { clientX, clientY }) {

@@ -52,10 +52,12 @@ class Page:
         for name in SCENARIO_META_KEYS:
             del recording["meta"][name]
 
-    def append_update(self, frames, events=None, meta=None, lists=None):
+    def append_update(self, frames, kept=None, events=None, meta=None, lists=None):
         for frame in frames:
             before = {} if frame.pop("whole", False) else self.recording["frames"][-1]["state"]
             self.recording["frames"].append({**frame, "state": before | frame["state"]})
+        if kept is not None:
+            self.recording["frames"] = [x for x in self.recording["frames"] if x["time"] in kept]
         if events is not None:
             self.recording["events"][events["keep"] :] = events["add"]
         self.recording["meta"] |= meta or {}

@@ -26,11 +26,11 @@ def test_only_new_metadata_is_a_revision(recorder):
 
 
 def test_opening_frame_stays_the_same_when_frames_are_dropped(recorder):
-    recorder.set_meta(open=2)
-    for time in range(5):
+    recorder.set_meta(open=3)
+    for time in range(50):
         recorder.add(Frame(time, {}))
-    assert [frame.time for frame in recorder.recording.frames] == [0, 2, 4]
-    assert recorder.meta["open"] == 1
+    assert recorder.thinnings
+    assert recorder.times[recorder.meta["open"]] == 3
 
 
 def test_prefill_includes_its_end_time(recorder):

@@ -31,18 +31,6 @@ def test_invalid_recording_json_is_rejected(text):
         Recording.from_json(text)
 
 
-def test_full_recorder_keeps_first_and_last_frames_and_halves_the_detail():
-    clock = iter(range(100))
-    recorder = Recorder("server", "t", now=lambda: next(clock), sample=dict, frames_max=10)
-    for _ in range(10):
-        recorder.sample()
-    recorder.set_meta(open=6)
-    recorder.sample()
-    times = [frame.time for frame in recorder.recording.frames]
-    assert times == [0, 2, 4, 6, 8, 10]
-    assert times[recorder.meta["open"]] == 6
-
-
 def test_time_does_not_run_backwards():
     recorder = Recorder("server", "t", now=lambda: 0.0, sample=dict)
     recorder.add(Frame(2.0, {}))

@@ -266,8 +266,13 @@ def test_a_long_run_is_thinned_and_the_player_keeps_its_position(open_view):
     page.wait(lambda: not page.inbox)
     counts, drift, is_right_frame, span = page.run(
         """const {player} = view, start = player.zero + player.seconds, counts = [];
-        const send = (from) => deliver({type: "grow", frames: Array.from(
-          {length: 100}, (_, index) => ({time: start + (from + index + 1) / 4, state: {}}))});
+        const send = (from) => {
+          const frames = Array.from(
+            {length: 100}, (_, index) => ({time: start + (from + index + 1) / 4, state: {}}));
+          const old = player.recording.frames;
+          const kept = [...old.filter((_, at) => old.length < 1100 || at % 2 === 0), ...frames];
+          deliver({type: "grow", frames, kept: kept.map(({time}) => time)});
+        };
         for (let from = 0; from < 1000; from += 100) send(from);
         player.pause();
         player.seek(901);

@@ -76,12 +76,10 @@ test("a live recording takes changes on top of its last frame", () => {
   });
 });
 
-test("a long live recording loses every other old frame, unless its frames are steps", () => {
-  const grown = (/** @type {number} */ count, meta = {}) => {
-    const recording = { frames: framesOf(...Array(count).fill({})), meta };
-    grow(recording, { frames: [] });
-    return recording.frames.map(({ time }) => time);
-  };
-  assert.deepEqual([grown(1200).length, grown(1202).length, grown(1202, { pace: "steps" }).length], [1200, 701, 1202]);
-  assert.deepEqual(grown(1202).slice(499, 503), [998, 1000, 1002, 1003]);
+test("a live recording drops the frames that Python has dropped, and no others", () => {
+  const recording = { frames: framesOf(...Array(2000).fill({})), meta: {} };
+  grow(recording, { frames: [] });
+  assert.equal(recording.frames.length, 2000);
+  grow(recording, { frames: [{ time: 2000, state: {} }], kept: [0, 7, 2000] });
+  assert.deepEqual(recording.frames.map(({ time }) => time), [0, 7, 2000]);
 });

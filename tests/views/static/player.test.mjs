@@ -69,6 +69,25 @@ test("a live view follows new frames only while it shows the present", () => {
   assert.ok(player.following);
 });
 
+for (const meta of [{}, { pace: "steps" }]) {
+  test(`a rewound player keeps its frame when the timeline begins later: ${JSON.stringify(meta)}`, () => {
+    const player = playerOf({ times: [10, 11, 12, 14, 15], meta, live: true });
+    player.seek(2);
+    player.recording.frames = player.recording.frames.slice(1);
+    player.update(player.recording);
+    assert.deepEqual([player.now, player.index], [12, 1]);
+  });
+}
+
+test("a reader can't stop at a moment that is far from every frame", () => {
+  const player = playerOf({ times: [10, 11, 20, 21] });
+  assert.deepEqual([0.5, 6, 10.5].map((seconds) => (player.pickTime(seconds), player.now)), [10.5, 11, 20.5]);
+  player.seekTime(5);
+  player.play();
+  player.toggle();
+  assert.deepEqual([player.now, player.playing], [11, false]);
+});
+
 test("a step that was on its way doesn't resume a paused simulation", () => {
   const { player, calls } = simulated();
   player.play();
