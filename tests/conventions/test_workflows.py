@@ -52,6 +52,8 @@ def test_every_scheduled_job_waits_for_the_owner_to_opt_in():
     conditions = {job.get("if") for each in scheduled for job in each["jobs"].values()}
     assert conditions == {f"github.event_name != 'schedule' || vars.{OPT_IN_VARIABLE} == 'true'"}
     assert all("workflow_dispatch" in triggers(each) for each in scheduled)
+    guide = (ROOT / "book" / "make-it-your-course.md").read_text(encoding="utf-8")
+    assert f"`{OPT_IN_VARIABLE}`" in guide
 
 
 def test_every_job_that_runs_tests_installs_the_newer_servers_or_fails():

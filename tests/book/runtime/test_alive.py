@@ -191,7 +191,7 @@ def check_invalid_number_field_shows_an_error_and_reverts(reader):
 def check_added_node_is_drawn(reader):
     field = reader.run("return document.querySelector('.lab-living .rl-controls [type=text]')")
     field.clear()
-    field.send_keys("newcomer")
+    field.send_keys("newcomer", Keys.TAB)
     press(reader, "add")
     wait_for_drawing_text(reader, "newcomer")
     assert reader.run(f"return {ERROR_TEXT_EXPRESSION}") == ""
@@ -201,15 +201,16 @@ def check_chart_follows_an_edit(page):
     """Make every read a miss, so that the lesson's chart of hit rates falls to zero."""
     cell, chart = page.find("def read_page"), page.find("hit_rate_chart(reads")
     best_hit_rate = (
-        "const chart = cells[arguments[0]].querySelector('.lab-chart');"
-        "chart.scrollIntoView({behavior: 'instant'});"
-        "const traces = chart.querySelector('.js-plotly-plot')?.data ?? chart.data;"
+        "cells[arguments[0]].scrollIntoView({behavior: 'instant'});"
+        "const traces = cells[arguments[0]].querySelector('.js-plotly-plot')?.data;"
         "return traces && [Math.max(...traces[0].y)]"
     )
     assert page.wait(best_hit_rate, chart) > [0]
     page.edit(cell, page.cells()[cell]["code"].replace("return True", "return False"))
     assert page.cells()[chart]["stale"]
-    assert page.run_cell(chart)["error"] == ""
+    page.run("cells[arguments[0]].querySelector('.lab-update button').click()", chart)
+    page.wait("return cells[arguments[0]].querySelector('.lab-update').hidden", chart)
+    assert not page.cells()[chart]["stale"]
     assert page.wait(best_hit_rate, chart) == [0]
 
 
