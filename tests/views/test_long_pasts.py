@@ -1,5 +1,6 @@
 """However long a lab runs, a reader who rewinds sees what the lab was then, also in a fork."""
 
+import math
 from bisect import bisect_right
 from contextlib import ExitStack
 from itertools import pairwise
@@ -17,6 +18,7 @@ from tests.views.sample_views import VIEW_FACTORIES
 
 # What a reader looks for in a picture, chosen without regard to `thinning.py`.
 LOOKED_AT = {"state", "role", "master", "follows", "link", "cuts", "shares", "up", "phase", "step"}
+pytestmark = pytest.mark.end_to_end
 FAULTS = 12
 FORKS = 2
 
@@ -104,9 +106,10 @@ class Reader(Monkey):
                 return
             if self.is_timed:
                 self.play_steps(1)
+            elif "extra" in self.view.ring.nodes:
+                self.view.remove("extra")
             else:
                 self.view.add("extra")
-                self.view.remove("extra")
         pytest.fail(f"the view stopped recording after {self.count} frames")
 
     def rewind_and_fork(self):
@@ -154,34 +157,42 @@ def can_outgrow_its_recorder(view):
     return PLAY_BUTTON_LABEL in view.panel or view.recording.kind == "ring"
 
 
+def long_lived_labs():
+    for name, make in FACTORIES.items():
+        with ExitStack() as labs:
+            view = make(labs.enter_context, 1)
+            labs.callback(view.close)
+            if can_outgrow_its_recorder(view):
+                yield name
+
+
 def play(name, times_the_limit, seed=1):
-    """Play a view with faults, rewinds and forks, and return whether it can have a long past."""
+    """Play a view with faults, rewinds and forks, and check its past after each."""
     with ExitStack() as labs:
         view = FACTORIES[name](labs.enter_context, seed)
         labs.callback(view.close)
-        if not can_outgrow_its_recorder(view):
-            return False
         reader, limit = Reader(view, seed), view.recorder._frames_max
         forks = Random(seed).sample(range(FAULTS // 2, FAULTS - 1), FORKS)
         for turn in range(FAULTS):
             if reader.is_timed:
                 reader.cause_a_fault()
-            reader.record(-(-times_the_limit * limit // FAULTS))
+            reader.record(math.ceil(times_the_limit * limit / FAULTS))
             reader.check_past(limit)
             if turn in forks and reader.describe("forks"):
                 reader.rewind_and_fork()
                 reader.check_past(limit)
         assert reader.count >= times_the_limit * limit
-    return True
 
 
-@pytest.mark.end_to_end
 def test_a_failover_is_still_there_after_the_recorder_has_made_room():
-    assert play(SentinelView.__name__, times_the_limit=3)
+    play(SentinelView.__name__, times_the_limit=3)
 
 
 @pytest.mark.exhaustive
-@pytest.mark.timeout(900)
-@pytest.mark.parametrize("name", FACTORIES)
-def test_every_lab_keeps_a_true_past_at_ten_times_its_limit(name, record_property):
-    record_property("was_played", play(name, times_the_limit=10))
+@pytest.mark.timeout(3600)
+def test_every_lab_keeps_a_true_past_at_ten_times_its_limit(subtests):
+    names = list(long_lived_labs())
+    assert {SentinelView.__name__, *incidents()} < set(names)
+    for name in names:
+        with subtests.test(name):
+            play(name, times_the_limit=10)
