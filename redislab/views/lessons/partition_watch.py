@@ -4,7 +4,7 @@ The outcome comes from the lab: SENTINEL CKQUORUM on each side, the failover eve
 still got OK at the end of the cut, and which of their writes are missing after healing.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import asdict, dataclass, field
 from itertools import combinations
 from typing import Any
@@ -16,7 +16,7 @@ from redislab.i18n.names import unknown_name
 from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.sentinel.lab import SentinelLab
-from redislab.labs.sentinel.snapshot import SentinelSnapshot
+from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, script_meta, scripted
@@ -31,7 +31,7 @@ from redislab.views.lessons.partition_rules import (
     side_choice,
 )
 from redislab.views.topologies.sentinel import SentinelWatch
-from redislab.views.topologies.sentinel_obstacles import is_cut, unmet_condition
+from redislab.views.topologies.sentinel_obstacles import is_cut, retry_delay_end, unmet_condition
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import OBSERVER
 
@@ -244,25 +244,29 @@ class PartitionWatch(ScriptedLabWatch):
         Raises:
             TimeoutError: The lab did not recover.
         """
-        self.do(self.lab.heal)
-        self.is_cut = False
+
+        def heal_links() -> None:
+            self.lab.heal()
+            self.is_cut = False  # before the next frame, which draws it
+
+        self.do(heal_links)
         for name in self.lab.nodes:
             state = self.lab.backend.state(name)
             if state != "running":
                 (self.resume if state == "paused" else self.restart)(name)
         ends = self.lab.now + SETTLE_SECONDS
-        while not self.lab.snapshot().settled:
+        while not (now := self.lab.snapshot()).settled:
             if self.lab.now >= ends:
                 reason = tr_noop("the lab had not recovered {seconds:g} s after the cut was healed")
                 raise translated_refusal(TimeoutError, reason, seconds=SETTLE_SECONDS)
             self.advance_time(STEP_SECONDS)
         last = self.rounds[-1]
-        if last.outcome is None:
-            return
-        lost = self._newly_lost_writes()
-        last.total += len(lost)  # a round can be healed more than once
-        last.lost = [*(last.lost or ()), *map(str, lost)][:LOST_WRITES_SHOWN]
-        self._publish_rounds()
+        if last.outcome is not None:
+            lost = self._newly_lost_writes()
+            last.total += len(lost)  # a round can be healed more than once
+            last.lost = [*(last.lost or ()), *map(str, lost)][:LOST_WRITES_SHOWN]
+            self._publish_rounds()
+        self._wait_out_retry_delay(now.sentinels)
 
     def advance_time(self, seconds: float) -> None:
         """Advance the lab's clock, recording one frame per second."""
@@ -311,6 +315,16 @@ class PartitionWatch(ScriptedLabWatch):
         self.recorder.set_meta(rounds=rounds)
         self.sample()
         self.changed()
+
+    def _wait_out_retry_delay(self, sentinels: Iterable[SentinelStatus]) -> None:
+        """Wait until the Sentinels may attempt a failover again, unless that takes too long.
+
+        Otherwise, an attempt that failed in this partition would decide the outcome of the next.
+        """
+        timeouts = {x.name: x.failover_timeout_ms for x in sentinels}
+        left = retry_delay_end(self.lab.log_events(), timeouts) - self.lab.now
+        if 0 < left <= SETTLE_SECONDS:
+            self.advance_time(left)
 
     def _begin_round(self, sides: dict[str, str]) -> None:
         """Start a new round of the exercise, with each host on the given side."""

@@ -5,11 +5,12 @@ that the leader can promote. The views of a Sentinel lab say which of these is m
 otherwise a reader would wait for a failover that never comes.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from redislab.i18n import join_list, join_sentences, tr, tr_noop, trn
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
+from redislab.sentinel.timing import DESYNC_MAX
 from redislab.worlds.base import Event
 
 _ATTEMPT_EVENTS = ("+try-failover", "-failover-abort", "+switch-master")
@@ -60,6 +61,22 @@ def chosen_replica(now: SentinelSnapshot, events: Sequence[Event]) -> str:
     last = max(selections, key=lambda each: each.time, default=None)
     names = {f"{each.host}:{each.port}": each.name for each in now.nodes}
     return names.get(last.detail.split(" ")[1], "") if last else ""
+
+
+def retry_delay_end(events: Sequence[Event], timeouts_ms: Mapping[str, int]) -> float:
+    """Return the time from which no failed attempt keeps a Sentinel from starting a failover.
+
+    Args:
+        events: The Sentinels' log events, each Sentinel's in order.
+        timeouts_ms: The `failover-timeout` of each Sentinel.
+    """
+    ends: dict[str, float] = {}
+    for event in (each for each in events if each.node in timeouts_ms):
+        if event.kind in {"+try-failover", "+vote-for-leader"}:
+            ends[event.node] = event.time + (2 * timeouts_ms[event.node] + DESYNC_MAX) / 1000
+        elif event.kind == "+switch-master":
+            ends.pop(event.node, None)
+    return max(ends.values(), default=0.0)
 
 
 def votes_needed(sentinel: SentinelStatus) -> int:

@@ -16,6 +16,8 @@ from redislab.views.lessons.partition_rules import (
 )
 from redislab.views.lessons.partition_watch import PartitionWatch
 from redislab.views.resume import resume_recording
+from redislab.views.topologies.sentinel_obstacles import retry_delay_end
+from redislab.worlds.base import Event
 from tests.servers import WORLDS
 
 FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
@@ -129,6 +131,38 @@ def test_consecutive_partitions_report_separate_losses():
         assert second.outcome == second.foretold
         rounds = {frame.state["round"] for frame in watch.recorder.recording.frames}
         assert rounds == {1, 2}
+
+
+@pytest.mark.parametrize(
+    ("log", "expected"),
+    [
+        ([], 0),
+        ([(1, "s1", "+try-failover"), (2, "s2", "+vote-for-leader")], 15),
+        ([(1, "s1", "+try-failover"), (2, "s1", "+switch-master")], 0),
+        ([(1, "s1", "+vote-for-leader"), (2, "s2", "+switch-master")], 14),
+        ([(1, "removed", "+try-failover")], 0),
+    ],
+)
+def test_only_an_attempt_without_a_switch_delays_the_next_one(log, expected):
+    events = [Event(*each, "") for each in log]
+    assert retry_delay_end(events, {"s1": 6000, "s2": 6000}) == expected
+
+
+@pytest.mark.end_to_end
+def test_failed_attempt_ends_with_its_partition():
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
+        watch = PartitionWatch(lab)
+        watch.put("B", *watch.hosts)
+        watch.put("A", *lab.servers)
+        watch.split()
+        watch.heal()
+        watch.put("B", *watch.hosts)
+        watch.put("A", lab.master, "sentinel-1", "client-1")
+        second = watch.split()
+        assert second.outcome == second.foretold
+        states = [frame.state for frame in watch.recorder.recording.frames]
+        obstacles = [each["obstacle"] for each in states if each["cut"]]
+        assert not [each for each in obstacles if "would accept" in each]
 
 
 def test_invalid_moves_are_rejected_with_a_reason():
