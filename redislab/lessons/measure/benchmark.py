@@ -85,6 +85,7 @@ def opening_view(lab: SingleLab, seconds: float) -> BenchmarkDashboard:
     for load in _LOADS:
         dashboard.start("GET", clients=_CLIENTS, extend=True, **load)
         dashboard.wait()
+    expect(sum(total.throughput > 0 for total in dashboard.runs.totals) == len(_LOADS))
     dashboard.open_at(dashboard.recording.frames[-1].time)
     dashboard.feature("payload (bytes)", "pipeline", "Start", "Stop")
     dashboard.suggest((lab.node, "INFO commandstats"), (lab.node, "INFO stats"))
@@ -303,14 +304,18 @@ def measure_real_event_loop() -> None:
             command=gets["usec_per_call"],
         )
     )
-    for command in ("BLPOP jobs 1", "DEBUG SLEEP 1"):
+    blocked, busy = "BLPOP jobs 1", "DEBUG SLEEP 1"
+    delays = {x: ping_behind(f"{x}\r\n".encode(), "redis", io_threads=4) for x in (blocked, busy)}
+    for command, delay in delays.items():
         print(
             tr(
                 "With io-threads 4, a PING behind {command} took {delay:,.1f} ms.",
                 command=command,
-                delay=ping_behind(f"{command}\r\n".encode(), "redis", io_threads=4),
+                delay=delay,
             )
         )
+    # The lesson says that only a running command holds up a PING, even with I/O threads.
+    expect(delays[blocked] < delays[busy])
 
 
 @exercise

@@ -15,6 +15,7 @@ from redislab.views import (
     Slider,
     WireView,
     exercise,
+    expect,
     require,
 )
 from redislab.views.sliders import Color
@@ -23,6 +24,7 @@ __all__ = [
     "check_allowed",
     "check_pipeline",
     "compare_replies",
+    "expect_refusals",
     "key_bytes_figure",
     "opening_view",
     "requests_view",
@@ -102,7 +104,16 @@ def try_city_requests(lab: SingleLab, client: redis.Redis, requests: Sequence[st
         if client.get("city") in ("Paris", b"Paris"):
             stored.append(request)
         print(f"{number}.", reply or tr("(no reply: the server is still waiting)"))
+    expect(len(stored) == 1)  # as the lesson's text says
     return stored
+
+
+def expect_refusals(client: redis.Redis) -> None:
+    """Check that the server has refused the stranger twice, and a new number of databases."""
+    errors: Any = client.info("errorstats")
+    settings: Any = client.config_get("databases")
+    has_refused = {"errorstat_NOAUTH", "errorstat_WRONGPASS"} <= errors.keys()
+    expect(has_refused and settings["databases"] == "16")
 
 
 def compare_replies() -> None:
@@ -115,20 +126,22 @@ def compare_replies() -> None:
             verdict = trc("replies", "same") if is_same else trc("replies", "differs").upper()
             command = request.decode().strip().replace("\r\n", " ")
             print(f"{verdict:7} {command:25} {reply.decode().strip():.44}")
+            expect(reply)  # other versions word some replies differently, but none stays silent
 
 
 def requests_view(lab: SingleLab) -> WireView:
     """Show six requests and their replies, byte by byte."""
     view = WireView(lab)
-    for request in (
+    requests = (
         "SET visits 41",
         "INCR visits",
         "GET greeting",
         "GET nothing",
         "LPUSH greeting oops",
         "MGET greeting visits nothing",
-    ):
-        view.say(request)
+    )
+    replies = [view.say(request) for request in requests]
+    expect(all(replies) and replies[4].startswith(b"-WRONGTYPE"))  # as the lesson's text says
     return view
 
 

@@ -235,7 +235,7 @@ def compare_write_rates(world: WorldName, seed: int, names: Mapping[ResyncKind, 
     config = {"repl-backlog-size": "128kb", "repl-timeout": 2, "repl-ping-replica-period": 1}
     with ReplicationLab(world, replicas=1, seed=seed, config=config) as lab:
         print(tr("The server is {server}", server=lab.server))
-        for rate in (15_000, 60_000):
+        for rate, verdict in ((15_000, "partial"), (60_000, "full")):
             result = outage(lab, 4, rate)
             print(
                 tr(
@@ -245,6 +245,7 @@ def compare_write_rates(world: WorldName, seed: int, names: Mapping[ResyncKind, 
                     resync=names[result.verdict],
                 )
             )
+            expect(result.verdict == verdict)  # the lesson says that Redis follows its rule
 
 
 @exercise

@@ -94,21 +94,25 @@ def crashes_figure(seed: int, trials: int) -> Figure:
         # The lesson's text states these guarantees.
         expect(all(crash.within_guarantee for crash in crashes))
         worst = max(crash.age for crash in crashes)
+        is_in_page_cache = fault == "kill -9" and policy != "rdb"
         reason = (
             tr(
                 "On a fast disk, each write reaches the page cache before the reply, and that "
                 "outlives the process."
             )
-            if fault == "kill -9" and policy != "rdb"
+            if is_in_page_cache
             else tr("A write is at risk until {event}.", event=safe_when[policy])
         )
-        result = (
-            tr("The worst of these crashes lost the last {seconds:.1f} s.", seconds=worst)
-            if worst
-            else tr("These crashes lost nothing.")
-        )
+        good: bool | None
+        if worst:
+            result = tr("The worst of these crashes lost the last {seconds:.1f} s.", seconds=worst)
+            good = False
+        elif is_in_page_cache or policy == "always":
+            result, good = tr("These crashes lost nothing."), True
+        else:
+            result, good = tr("These crashes lost nothing, but only by luck."), None
         rows = map(_crash_row, sorted(crashes, key=lambda crash: crash.moment))
-        return Outcome(join_sentences([reason, result]), *rows, good=not worst)
+        return Outcome(join_sentences([reason, result]), *rows, good=good)
 
     return Figure(
         tr("Which writes survive a crash?"),
@@ -166,10 +170,11 @@ def cost_table(world: WorldName, seed: int, seconds: float) -> Table:
 def exchange_files(seed: int) -> None:
     """Print how many keys the installed Redis and our server load from each other's files."""
     for kind in ("RDB", "AOF"):
-        keys = _transfer(kind, "live", "redis", seed)
-        print(tr("our {kind} in real Redis: {keys} keys", kind=kind, keys=keys))
-        keys = _transfer(kind, "redis", "live", seed)
-        print(tr("a real {kind} in our server: {keys} keys", kind=kind, keys=keys))
+        in_redis = _transfer(kind, "live", "redis", seed)
+        print(tr("our {kind} in real Redis: {keys} keys", kind=kind, keys=in_redis))
+        in_ours = _transfer(kind, "redis", "live", seed)
+        print(tr("a real {kind} in our server: {keys} keys", kind=kind, keys=in_ours))
+        expect(in_redis == in_ours == 3)
 
 
 @exercise

@@ -177,6 +177,7 @@ def compare_mixed_pair(real: Literal[0, 1], title: str, seed: int) -> None:
         lab.wait_until(lambda state: state.in_sync, timeout=10)
         same = sum(lab.cli(read, master) == lab.cli(read, replica) for read in reads)
     print(tr("{title}: {same} of {total} values match", title=title, same=same, total=len(reads)))
+    expect(same == len(reads))
 
 
 def compare_both_ways(seed: int) -> None:
@@ -203,9 +204,9 @@ def measure_other_lags(
     meter: StaleReadMeter, lab: ReplicationLab, master: NodeHandle, replica: NodeHandle
 ) -> StaleReadMeter:
     """Add three more lags to the meter's chart, and remove the lag again."""
-    for lag in (0.0, 0.02, 0.2):
-        meter.measure(lag, rate=10)
+    shares = [meter.measure(lag, rate=10).reads.share for lag in (0.0, 0.02, 0.2)]
     lab.heal()
+    expect(shares[0] < shares[-1])  # the lesson says that lag makes reads stale
     meter.suggest((master, "GET stale:0"), (replica, "GET stale:0"))
     return meter
 

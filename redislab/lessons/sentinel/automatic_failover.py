@@ -355,6 +355,7 @@ def time_failover(world: WorldName, seed: int) -> None:
             served=run.served,
         )
     )
+    expect(run.noticed <= run.elected <= run.served)  # the order in the lesson's log
 
 
 @exercise

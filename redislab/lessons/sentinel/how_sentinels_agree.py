@@ -300,22 +300,26 @@ def isolate_master(world: WorldName, seed: int) -> None:
     with _quick_lab(world, seed, config) as lab:
         print(tr("Server: {server}", server=lab.server))
         writer = lab.writer(rate=10)
-        lab.run_for(0.5)
+        lab.wait_until(lambda _: writer.acknowledged, timeout=60)
         cut_at = lab.now
         lab.partition(["redis-1", "sentinel-1", "client"])
-        lab.run_for(3.5)
+
+        def the_minority_has_noticed(_: object) -> bool:  # a timeout shows this name to the reader
+            is_rejecting = any("NOREPLICAS" in x.error for x in writer.failed if x.sent > cut_at)
+            return is_rejecting and _check_quorum(lab, "sentinel-1").startswith("NOQUORUM")
+
+        lab.wait_until(the_minority_has_noticed, timeout=60)
         writer.stop()
-        for sentinel in lab.sentinels[:2]:
-            # The observer's host is on neither side of the partition.
-            observer: Any = lab.client(sentinel, at=OBSERVER, decode_responses=True)
-            try:
-                verdict = observer.execute_command("SENTINEL", "CKQUORUM", "mymaster")
-            except ResponseError as error:
-                verdict = error
-            print(f"{sentinel}:", str(verdict).split(".")[0])
+        verdicts = {name: _check_quorum(lab, name) for name in ("sentinel-1", "sentinel-2")}
+        for name, verdict in verdicts.items():
+            print(f"{name}:", verdict)
         last_ok = max(write.ended for write in writer.acknowledged if write.ended) - cut_at
         print(tr("redis-1: last OK {seconds:.1f} s into the partition, then", seconds=last_ok))
-        print("        ", lab.cli("SET city Paris", "redis-1"))
+        reply = lab.cli("SET city Paris", "redis-1")
+        print("        ", reply)
+    # The lesson says that only the minority fails CKQUORUM, and that its master rejects writes.
+    expect([each.startswith("OK") for each in verdicts.values()] == [False, True])
+    expect("NOREPLICAS" in reply)
 
 
 @exercise
@@ -417,6 +421,17 @@ def _quick_lab(world: WorldName, seed: int, config: dict[str, int] | None = None
     return SentinelLab(
         world, seed=seed, down_after_ms=1000, failover_timeout_ms=6000, config=config
     )
+
+
+def _check_quorum(lab: SentinelLab, sentinel: str) -> str:
+    """Return the first sentence of a Sentinel's reply to SENTINEL CKQUORUM."""
+    # The observer's host is on neither side of a partition.
+    observer: Any = lab.client(sentinel, at=OBSERVER, decode_responses=True)
+    try:
+        reply = observer.execute_command("SENTINEL", "CKQUORUM", "mymaster")
+    except ResponseError as error:
+        reply = error
+    return str(reply).split(".")[0]
 
 
 def _describe_steps(steps: int, quorum: int, count: int) -> str:

@@ -130,6 +130,8 @@ def print_outcome(writer: FixedWriter, master: NodeRef, down_at: float) -> None:
             lost=len(result.lost),
         )
     )
+    # The lesson says that the client writes again, and that nothing was lost.
+    expect(any(write.node == result.heir for write in writer.acknowledged) and not result.lost)
 
 
 def time_table(recorded: ManualFailoverResult, world: WorldName, seed: int) -> tuple[Table, float]:
@@ -156,24 +158,28 @@ def time_table(recorded: ManualFailoverResult, world: WorldName, seed: int) -> t
 def crash_master(world: WorldName, seed: int) -> None:
     """Cut one replica off, kill the master, and print what each replica reports and lacks."""
     with ReplicationLab(world, replicas=2, seed=seed) as lab:
-        master, _, isolated = lab.nodes.values()
+        master, linked, isolated = lab.nodes.values()
         wait_for_replication(lab, master)
         writer = FixedWriter(lab, master, rate=25)
         lab.run_for(0.5)
         lab.cut(master, isolated)
         lab.run_for(1.2)
         lab.kill(master)
-        lab.run_for(0.3)
+        lab.wait_until(lambda state: state.follower(linked).link == "down", timeout=20)
         print(tr("Server: {server}", server=lab.server))
+        gaps = {}
         for replica in lab.snapshot().followers:
+            gaps[replica.link] = len(writer.missing(replica.name))
             print(
                 tr(
                     "link {link:4} offset {offset:5,}: missing {missing} acknowledged orders",
                     link=replica.link,
                     offset=replica.offset,
-                    missing=len(writer.missing(replica.name)),
+                    missing=gaps[replica.link],
                 )
             )
+    # The lesson says that the replica whose link is up is the wrong choice.
+    expect(gaps.keys() == {"down", "up"} and gaps["down"] < gaps["up"])
 
 
 def bind_helpers(current_lab: Callable[[], ReplicationLab]) -> tuple[Callable[..., object], ...]:

@@ -8,11 +8,11 @@ from typing import Any
 from redislab import SentinelLab
 from redislab.i18n import tr, trc
 from redislab.lessons.sentinel.common import PASSWORD, SENTINEL_PASSWORD
-from redislab.views import Boxes, Figure, Outcome, Slider, exercise, require
+from redislab.views import Boxes, Figure, Outcome, Slider, exercise, expect, require
 from redislab.views.lessons.logins import LoginsView
 from redislab.views.sliders import Link, Network, Node
 from redislab.wire.clitext import quote
-from redislab.worlds.base import NodeHandle
+from redislab.worlds.base import Event, NodeHandle
 
 __all__ = [
     "bind_helpers",
@@ -165,20 +165,27 @@ def compare_logs() -> None:
         config={"requirepass": PASSWORD, "masterauth": "654321"},
         sentinel_config={"sentinel": ("auth-pass mymaster 654321",)},
     ) as lab:
-        lab.run_for(2.5)
-        for label, replica, sentinel in (
-            (tr("Real Redis"), "redis-2", "sentinel-1"),
-            (tr("Python implementation"), "redis-3", "sentinel-2"),
-        ):
-            line = re.findall(r"Unable to AUTH.*?: \S+", lab.log(replica))[0]
-            sdown = next(
-                event
-                for event in lab.log_events()
-                if event.node == sentinel and event.kind == "+sdown"
-            )
+
+        def complaints(replica: str, sentinel: str) -> tuple[str, Event] | None:
+            """Return the replica's first failed login and the Sentinel's first SDOWN, if both."""
+            lines = re.findall(r"Unable to AUTH.*?: \S+", lab.log(replica))
+            sdowns = [x for x in lab.log_events() if (x.node, x.kind) == (sentinel, "+sdown")]
+            return (lines[0], sdowns[0]) if lines and sdowns else None
+
+        pairs = {
+            tr("Real Redis"): ("redis-2", "sentinel-1"),
+            tr("Python implementation"): ("redis-3", "sentinel-2"),
+        }
+        lab.wait_until(lambda _: all(complaints(*pair) for pair in pairs.values()), timeout=60)
+        for label, pair in pairs.items():
+            logged = complaints(*pair)
+            assert logged is not None
+            line, sdown = logged
             print(label)
             print(" ", tr("replica:  {line} ...", line=line))
             print(" ", tr("Sentinel: {event} {detail}", event=sdown.kind, detail=sdown.detail))
+            # The lesson's table has these symptoms.
+            expect("WRONGPASS" in line and sdown.detail.startswith("master "))
 
 
 def bind_helpers(
