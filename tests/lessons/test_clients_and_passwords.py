@@ -3,7 +3,9 @@
 import pytest
 
 from redislab import SentinelLab
+from redislab.labs.core.writer import Write
 from redislab.lessons.sentinel import clients_and_passwords, passwords
+from redislab.lessons.sentinel.clients_and_passwords_charts import ClientsRun, writes_chart
 from tests.lessons.openings import closed_afterward
 
 plays_a_simulation = pytest.mark.end_to_end
@@ -80,6 +82,20 @@ def test_hung_master_blocks_a_client_for_its_timeout():
     assert delay is None
     assert figure.outcomes[(10,)].sentence.startswith("The client writes again after 10.")
     assert figure.outcomes[(None,)].sentence.startswith("The client is still waiting")
+
+
+def test_clients_chart_describes_its_own_run():
+    def writes(*acknowledgments):
+        return [Write("k", 0, at, at, acknowledged=True, node=node) for at, node in acknowledgments]
+
+    rows = {
+        "moves": writes((4, "redis-2"), (9, "redis-3")),
+        "waits": writes((3, "redis-3"), (5.01, "redis-2")),
+    }
+    run = ClientsRun(rows, killed_at=1, hung="redis-2", hung_at=5, ended_at=12, failovers=2)
+    layout = writes_chart(run).layout
+    assert layout.meta["alt"].endswith("moves writes again at 8.0 s. waits never writes again.")
+    assert layout.xaxis.range == (-1, 11)
 
 
 def test_ioredis_demo_in_an_empty_folder_says_what_it_needs(tmp_path, monkeypatch, capsys):

@@ -166,6 +166,13 @@ def test_crashes_lose_what_the_answers_say():
     assert f"lost the last {seconds:.1f} s" in outcomes["no", "power failure"].sentence
 
 
+@pytest.mark.end_to_end
+def test_lucky_crash_gets_no_verdict():
+    outcome = persistence.crashes_figure(LUCKY_SEED, 1).outcomes["everysec", "power failure"]
+    assert outcome.good is None
+    assert outcome.sentence.endswith("only by luck.")
+
+
 def test_kill_loses_writes_on_a_slow_disk(capsys):
     persistence.crash_on_slow_disk()
     lost = re.findall(r"lost +(\d+) writes", capsys.readouterr().out)
