@@ -143,8 +143,10 @@ def _run_clients(script: Path, world: WorldName, seed: int) -> ClientsRun:
     with SentinelLab(
         world,
         seed=seed,
-        down_after_ms=1000,
-        failover_timeout_ms=2000,
+        # A Sentinel may take over a second to connect to a new master. With 1000, it would
+        # sometimes consider that master down at once, and replace it too.
+        down_after_ms=2000,
+        failover_timeout_ms=4000,
         password=PASSWORD,
         sentinel_password=SENTINEL_PASSWORD,
     ) as lab:
