@@ -168,7 +168,7 @@ def test_crashes_lose_what_the_answers_say():
 
 @pytest.mark.end_to_end
 def test_lucky_crash_gets_no_verdict():
-    outcome = persistence.crashes_figure(LUCKY_SEED, 1).outcomes["everysec", "power failure"]
+    outcome = persistence.crashes_figure(seed=76, trials=1).outcomes["everysec", "power failure"]
     assert outcome.good is None
     assert outcome.sentence.endswith("only by luck.")
 

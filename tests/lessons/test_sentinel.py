@@ -60,6 +60,21 @@ def test_opening_view_ends_with_a_new_master():
 
 
 @plays_a_simulation
+def test_downtime_and_log_admit_an_idle_client_and_a_timeout(capsys):
+    with SentinelLab(seed=1, down_after_ms=1000, failover_timeout_ms=1000) as lab:
+        writer = lab.writer(rate=0.1)
+        lab.run_for(1)
+        lab.kill("redis-1")
+        killed_at = lab.now
+        automatic_failover.report_downtime(lab, lab.sentinel_client(), writer, killed_at)
+        table = automatic_failover.leader_log_table(lab, killed_at)
+    assert capsys.readouterr().out.startswith("No write failed")
+    meanings = {event: meaning for _, event, meaning in table.rows}
+    assert "+failover-end-for-timeout" in meanings
+    assert "stopped waiting" in meanings["+failover-end"]
+
+
+@plays_a_simulation
 def test_downtime_log_and_config_describe_the_same_failover(capsys):
     with SentinelLab(seed=1, down_after_ms=1000, failover_timeout_ms=10_000) as lab:
         writer = lab.writer(rate=10)

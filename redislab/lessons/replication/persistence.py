@@ -93,7 +93,7 @@ def crashes_figure(seed: int, trials: int) -> Figure:
         crashes = _crashes(policy, fault, seed, trials)
         # The lesson's text states these guarantees.
         expect(all(crash.within_guarantee for crash in crashes))
-        worst = max(crash.age for crash in crashes)
+        worst = max(map(_seconds_lost, crashes))
         is_in_page_cache = fault == "kill -9" and policy != "rdb"
         reason = (
             tr(
@@ -290,6 +290,11 @@ def _crashes(policy: _Policy, fault: Fault, seed: int, trials: int) -> tuple[Cra
     )
 
 
+def _seconds_lost(crash: CrashResult) -> float:
+    """Return the age of the oldest lost write, but enough that a loss never reads "0.0 s"."""
+    return max(crash.age, 0.1) if crash.lost else 0.0
+
+
 def _crash_row(crash: CrashResult) -> Boxes:
     """Draw a square for each second of writes, red if any of them were lost."""
     seconds, lost = ceil(crash.moment), ceil(crash.age)
@@ -298,7 +303,7 @@ def _crash_row(crash: CrashResult) -> Boxes:
     return Boxes(
         tr("crash after {seconds} s", seconds=seconds),
         [kept_box] * (seconds - lost) + [lost_box] * lost,
-        tr("{seconds:.1f} s lost", seconds=crash.age),
+        tr("{seconds:.1f} s lost", seconds=_seconds_lost(crash)),
     )
 
 

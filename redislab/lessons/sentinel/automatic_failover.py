@@ -107,6 +107,8 @@ def report_downtime(
             downtime=downtime,
             down_after=down_after,
         )
+        if writer.failed
+        else tr("No write failed, because the client sent none during the failover.")
     )
     print(
         tr(
@@ -146,6 +148,9 @@ def leader_log_table(lab: SentinelLab, killed_at: float) -> Table:
         "+switch-master": tr("I now monitor the new master."),
     }
     leader = _leader(lab, killed_at)
+    if any(x.node == leader for x in _logged(lab, "+failover-end-for-timeout", killed_at)):
+        meanings["+failover-end-for-timeout"] = tr("failover-timeout has passed.")
+        meanings["+failover-end"] = tr("I've stopped waiting for the other replicas.")
     switched_at = _logged(lab, "+switch-master", killed_at)[-1].time
     return Table(
         (trc("column", "seconds after the kill"), tr("event"), tr("meaning")),
