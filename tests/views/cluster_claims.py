@@ -7,7 +7,7 @@ from math import inf
 from redislab.cluster.election import _is_data_too_old
 from redislab.cluster.slots import key_slot
 from redislab.labs.prompt.sessions import CliSessions
-from tests.views.resharding_claims import RESHARDING
+from tests.views.resharding_claims import RESHARDING, is_open_between
 from tests.views.write_claims import CAUSES, NODE, WRITES, is_close
 
 
@@ -37,6 +37,16 @@ def is_last_of_shard(f, name):
     """Whether a master is down without a replica, and the others still list its slots."""
     lines = [each.sights[name] for each in f.now.members if name in each.sights]
     return f.is_out(name) and not f.replicas_of(name) and (not lines or any(x.slots for x in lines))
+
+
+def ring_of(f):
+    """Return the snapshot of a ring, or of the ring in a stack."""
+    return getattr(f.now, "ring", f.now)
+
+
+def emptied_proxies(f):
+    """Return the names of the proxies that have ejected every shard."""
+    return set.intersection(*({*shard.ejected} for shard in ring_of(f).shards))
 
 
 def percent_moved(f, scheme):
@@ -161,7 +171,7 @@ CLUSTER = {
     "@ can't reach its replica @": lambda f, a, b: f.is_cut(a, b) and b in f.replicas_of(a),
     "but @ gets no copy": lambda f, name: f.is_cut(name, f.members[name].master),
     **RESHARDING,
-    "Slot # is migrating from @ to @": lambda f, *move: move in f.now.migrations(),
+    "Slot # is migrating from @ to @": is_open_between,
     "@ serves the keys that it still has": lambda f, name: name in f.owners,
     "# slots? ha(?:s|ve) no owner": lambda f, count: (
         count == 16384 - sum(last - first + 1 for first, last, _ in f.now.slot_ranges())
@@ -199,7 +209,10 @@ PROXY = {
         and count == sum(each.connections for each in f.now.proxies[0].servers)
     ),
     "@ can't reach (\\S+),": lambda f, name, _: any(name in each for each in f.lab.cuts),
-    "@ has ejected ([\\w-]+)": lambda f, _, shard: shard in getattr(f.now, "ring", f.now).ejected,
+    "@ has ejected (?!every)([\\w-]+)": lambda f, _, shard: shard in ring_of(f).ejected,
+    "@ has ejected every shard": lambda f, name: name in emptied_proxies(f),
+    "Every shard is ejected": lambda f: len(emptied_proxies(f)) == len(f.lab.proxies),
+    "keys go to the other shards": lambda f: not emptied_proxies(f),
     "@ is up, but": lambda f, name: f.state(name) == "running" and name in f.now.ejected,
     "@ is \\w+ but still on the ring": lambda f, name: (
         not any(

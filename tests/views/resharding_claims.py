@@ -7,6 +7,14 @@ def is_cli_running(f):
     return any(x.is_streaming and "--cluster re" in x.line for x in CliSessions.of(f.lab).entries)
 
 
+def is_open_between(f, slot, *ends):
+    """Whether each end that answers has the slot open. `migrations` needs only one of them."""
+    answering = [f.members[name] for name in ends if name in f.members]
+    return (slot, *ends) in f.now.migrations() and all(
+        slot in dict((*own.migrating, *own.importing)) for own in answering
+    )
+
+
 RESHARDING = {
     "redis-cli is moving slots": is_cli_running,
     "now has \\S+ slots?|is open only on|broke off|was stopped": lambda f: not is_cli_running(f),
@@ -29,7 +37,7 @@ RESHARDING = {
     "when @ replied with an error \\((\\w+)\\)": lambda f, name, code: (
         f":{f.lab.find(name).port} replied with error:\n{code}" in f.lab.resharding.error
     ),
-    "Slot # is open between @ and @": lambda f, *move: move in f.now.migrations(),
+    "Slot # is open between @ and @": is_open_between,
     "On your own servers, finish with MIGRATE": lambda f: bool(f.now.migrations()),
     "No slot is open now": lambda f: not f.now.migrations(),
     "@ is a master without slots": lambda f, name: f.is_master(name) and name not in f.owners,

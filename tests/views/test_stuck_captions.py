@@ -88,6 +88,8 @@ def test_every_failed_shard_is_named(captions):
         assert "redis-1 and redis-2 are down" in reader.do("kill redis-1", "kill redis-2")
         assert "and redis-3 is frozen. No shard is left" in reader.do("pause redis-3")
         assert "redis-1, redis-2 and redis-3 are down" in reader.do("kill redis-3")
+        caption = reader.do("restart redis-1", 0.2)
+        assert caption.startswith("redis-2 and redis-3 are down. Every shard is ejected")
 
 
 def test_every_failed_master_of_a_stack_is_named(captions):

@@ -244,13 +244,14 @@ function migrationCaption(state, interruption) {
   }
   if (!moving.length) return "";
   const [slot, source, target] = moving[0];
+  const open = [source, target].filter((name) => !isClosedOn(state, slot, name));
+  const oneEnded = open.length === 1 ? tr("Slot {slot} is open only on {node}, and a migration needs both ends.", { slot, node: open[0] }) : "";
   if (interruption) {
-    const left = tr("Slot {slot} is open between {source} and {target}, and redis-cli won't reshard until it's closed.", { slot, source, target });
+    const left = oneEnded || tr("Slot {slot} is open between {source} and {target}, and redis-cli won't reshard until it's closed.", { slot, source, target });
     const advice = tr("On your own servers, finish with MIGRATE and SETSLOT NODE, because --cluster fix can delete keys on Redis 8 and Valkey 9.");
     return joinSentences([interruption, left, advice]);
   }
-  const open = [source, target].filter((name) => !isClosedOn(state, slot, name));
-  if (open.length === 1) return tr("Slot {slot} is open only on {node}, and a migration needs both ends.", { slot, node: open[0] });
+  if (oneEnded) return oneEnded;
   const [kept, moved] = [source, target].map((node) => keysAt(state, node).map(({ name }) => name).filter((key) => state.key_slots?.[key] === slot));
   if (moved.length) {
     const values = { slot, source, target, moved: joinList(moved), kept: joinList(kept) };

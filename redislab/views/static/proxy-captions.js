@@ -62,34 +62,45 @@ const isOut = (shard) => shard.state !== "running" && !shard.servers;
 /** @type {(shard: Shard) => boolean} */
 const isEjected = (shard) => shard.ejected.length > 0;
 
-/** @type {Table<State & {out: Shard[], ejected?: Shard, failing?: Shard, cutFrom?: Proxy}, string>} */
+/** @type {(out: Shard[]) => string} */
+const outSentence = (out) => (out.length ? tr("{clause}.", { clause: conditions(out) }) : "");
+
+/**
+ * `emptied` are the proxies that have ejected every shard, and `failing` is a shard that fails while it's on the ring.
+ * Either means errors, so only without both do the other shards stand in for an ejected one.
+ *
+ * @type {Table<State & {out: Shard[], emptied: Proxy[], ejected?: Shard, failing?: Shard, cutFrom?: Proxy}, string>}
+ */
 const SHARD_TROUBLE = [
   ({ out, shards }) => out.length > 1 && out.length === shards.length
     && tr("{conditions}. No shard is left, so every request fails until one is back.", { conditions: conditions(out) }),
-  ({ out }) => out.length > 1 && out.every(isEjected)
-    && tr("{conditions}. They are ejected, so their keys go to the other shards.", { conditions: conditions(out) }),
-  ({ out }) => out.length > 1
+  ({ emptied, proxies, out }) => emptied.length === proxies.length
+    && joinSentences([outSentence(out), tr("Every shard is ejected, so all requests fail until a retry timer runs out.")]),
+  ({ emptied, out }) => emptied.length
+    && joinSentences([outSentence(out), tr("{proxy} has ejected every shard, so its requests fail until a retry timer runs out.", { proxy: emptied[0].name })]),
+  ({ out }) => out.length > 1 && !out.every(isEjected)
     && tr("{conditions}. Requests fail for the keys of each one that is still on the ring.", { conditions: conditions(out) }),
-  ({ shards }) => shards.every(isEjected)
-    && tr("Every shard is ejected, so all requests fail until a retry timer runs out."),
-  ({ ejected, cuts }) => ejected?.state === "running" && !isCut(cuts, ejected.ejected[0], masterOf(ejected))
-    && tr("{shard} is up, but the proxy has no health check, so it waits for server_retry_timeout.", { shard: ejected.name }),
-  ({ ejected }) => ejected
-    && tr("{proxy} has ejected {shard}, so its keys go to the other shards until server_retry_timeout runs out.", { proxy: ejected.ejected[0], shard: ejected.name }),
   ({ failing, cutFrom }) => failing && cutFrom
     && tr("{proxy} can't reach {shard}, so requests for its keys get no reply.", { proxy: cutFrom.name, shard: failing.name }),
   ({ failing }) => failing?.state === "paused"
     && tr("{shard} is frozen but still on the ring, so requests for its keys get no reply.", { shard: failing.name }),
   ({ failing }) => failing
     && tr("{shard} is down but still on the ring, so requests for its keys fail.", { shard: failing.name }),
+  ({ out }) => out.length > 1
+    && tr("{conditions}. They are ejected, so their keys go to the other shards.", { conditions: conditions(out) }),
+  ({ ejected, cuts }) => ejected?.state === "running" && !isCut(cuts, ejected.ejected[0], masterOf(ejected))
+    && tr("{shard} is up, but the proxy has no health check, so it waits for server_retry_timeout.", { shard: ejected.name }),
+  ({ ejected }) => ejected
+    && tr("{proxy} has ejected {shard}, so its keys go to the other shards until server_retry_timeout runs out.", { proxy: ejected.ejected[0], shard: ejected.name }),
 ];
 
 /** @type {(moment: Moment) => string | undefined} A problem between a proxy and its shards. */
 function shardTrouble({ state }) {
   const { shards, proxies, cuts } = state;
   const cutProxy = (/** @type {Shard} */ shard) => proxies.find(({ name, holds }) => holds !== false && isCut(cuts, name, shard.targets?.[name] ?? masterOf(shard)));
-  const failing = shards.find((shard) => cutProxy(shard) || isOut(shard));
-  return firstMatch(SHARD_TROUBLE, { ...state, out: shards.filter(isOut), ejected: shards.find(isEjected), failing, cutFrom: failing && cutProxy(failing) });
+  const failing = shards.find((shard) => !isEjected(shard) && (cutProxy(shard) || isOut(shard)));
+  const emptied = proxies.filter(({ name }) => shards.every(({ ejected }) => ejected.includes(name)));
+  return firstMatch(SHARD_TROUBLE, { ...state, out: shards.filter(isOut), emptied, ejected: shards.find(isEjected), failing, cutFrom: failing && cutProxy(failing) });
 }
 
 /** @type {Table<{isIdle: boolean, hasSeveral: boolean, isRandom: boolean, load: string, values: {proxy: string, shards: string}}, string>} */

@@ -77,6 +77,7 @@ testCaptions("an interrupted resharding is news until something else happens", c
   [{ resharding: { ...STOPPED, state: "failed" } }, /couldn't reach a/], [{ resharding: STOPPED, past: [event(5, "x", "kill"), event(6, "x", "start")] }, /^Resharding was stopped/],
   [{ resharding: STOPPED, past: [event(6, "x", "kill")] }, CALM], [{ resharding: STOPPED, past: [event(6, "x", "elected")] }, CALM],
   [{ resharding: STOPPED, past: [event(6, "x", "kill")], moving: [[7, "a", "b"]], redirect: { code: "ASK" } }, /stopped .* Slot 7 is open between a and b/],
+  [{ resharding: STOPPED, moving: [[7, "a", "b"]], closed_ends: [[7, "a"]] }, /stopped .* Slot 7 is open only on b.* finish with MIGRATE/],
   [{ resharding: { ...STOPPED, state: "running" } }, /open on both nodes/], [{ resharding: { ...STOPPED, state: "running" }, client: CLIENT }, /follows ASK/],
   [{ moving: [[7, "a", "b"]], redirect: { code: "MOVED" } }, /^Slot 7 is migrating/],
 ]);
@@ -104,6 +105,9 @@ testCaptions("a ring names each kind of trouble", ring, [
   [{ proxies: named("p q"), nodes: { p: { clients: 0 } } }, /^Each proxy hashes/], [{ proxies: named("p q"), distribution: "random" }, /^Each proxy sends/],
   [{ nodes: { a: { ...KILLED, ...EJECTED }, b: { ...KILLED, ...EJECTED } } }, /^a and b are down\. They are ejected/], [{ nodes: { a: { ...KILLED, ...EJECTED }, b: KILLED } }, /each one that is still on the ring/],
   [{ shards: named("a b", EJECTED) }, /^Every shard is ejected/], [{ nodes: { a: EJECTED }, cuts: [["p", "a"]] }, /^p has ejected a/], [{ nodes: { a: { state: "paused" } } }, /^a is frozen but still/],
+  [{ shards: named("a b c", EJECTED), nodes: { a: KILLED, b: KILLED } }, /^a and b are down\. Every shard is ejected/],
+  [{ shards: named("a b", EJECTED), proxies: named("p q") }, /^p has ejected every shard, so its requests fail/],
+  [{ nodes: { a: { ...KILLED, ...EJECTED }, b: { ...KILLED, ...EJECTED } }, cuts: [["p", "c"]] }, /^p can't reach c/],
   [{ nodes: { p: KILLED, a: KILLED } }, /^p and a are down\. The clients of a proxy/], [{ cuts: [["client", "p"]] }, /^The client is cut off from p/],
   [{ nodes: { a: KILLED }, result: GOOD }, /None was lost\.$/], [{ nodes: { a: KILLED }, result: { text: "Lost.", tone: "bad" } }, /Lost\. \[bad\]$/],
   [{ events: [event(0, "p", "reload", "d was removed"), event(1, "p", "return", "d")] }, /^d was removed, which remapped keys but moved no data\.$/],

@@ -148,7 +148,10 @@ def test_captions_are_true_through_an_interruption(view, victim):
             view.watch.run_for(6)
         else:
             press(view, STEP_BUTTON)
-        assert "is open between redis-1 and redis-4" in reader.check_caption()
+        # A node that restarts forgets its end of the migration.
+        left = {"redis-1": "only on redis-4", "redis-4": "only on redis-1"}
+        ends = left.get(victim, "between redis-1 and redis-4")
+        assert f"is open {ends}" in reader.check_caption()
         assert press(view, STEP_BUTTON) == []
         view.watch.run_for(0.25)
         assert f"after {Facts(view).members['redis-4'].count} of 150" in reader.check_caption()
