@@ -166,11 +166,19 @@ def crash_master(seed: int, *, has_redis: bool) -> None:
         else tr("nutcracker or Redis is missing, so these are the book's own.")
     )
     title = tr("a master, in real time")
-    with run_experiment(title, bill={}, where="redis" if is_real else "live", seed=seed) as lab:
+    where: WorldName = "redis" if is_real else "live"
+    # A slow machine, or a split vote, needs longer for the failover.
+    with run_experiment(title, bill={}, where=where, seed=seed, settle=True) as lab:
         lab.kill("redis-1")
         lab.run_for(8)
-    for error, times in lab.loads[0].errors.items():
+    errors = lab.loads[0].errors
+    for error, times in errors.items():
         print(f"{times:3} \N{MULTIPLICATION SIGN} {error}")
+    expect(
+        any("Connection refused" in error for error in errors)
+        and any(event.kind == "+switch-master" for event in lab.events),
+        tr("The proxy replies with Connection refused, and a replica takes over."),
+    )
 
 
 @exercise

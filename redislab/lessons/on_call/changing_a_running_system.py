@@ -1,6 +1,9 @@
 """The checkers and figures of lesson 8.2, Changing a Running System."""
 
+import re
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import redirect_stdout
+from io import StringIO
 from itertools import permutations
 from typing import Any, NamedTuple
 
@@ -21,6 +24,7 @@ __all__ = [
     "moves_figure",
     "opening_view",
     "rdb_versions_figure",
+    "repeat_move",
     "reused_address_figure",
 ]
 
@@ -162,6 +166,20 @@ def moves_figure(
             "A simulated cluster, five seconds after the move, with a node timeout of one second. "
             "An arrow leads to a peer whose current address the node knows."
         ),
+    )
+
+
+def repeat_move(move_and_meet: Callable[[WorldName], object], world: WorldName) -> None:
+    """Run the lesson's function of that name, and check the cluster states that it prints."""
+    printed = StringIO()
+    try:
+        with redirect_stdout(printed):
+            move_and_meet(world)
+    finally:
+        print(printed.getvalue(), end="")
+    expect(
+        re.findall(r"cluster_state:(\w+)", printed.getvalue()) == ["fail"] * 3 + ["ok"] * 3,
+        tr("All three nodes are down after the move, and up after CLUSTER MEET."),
     )
 
 

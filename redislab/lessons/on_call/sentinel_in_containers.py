@@ -383,6 +383,10 @@ def restart_empty(world: WorldName, orders: Callable[[SentinelLab], object]) -> 
         lab.restart("redis-1", wipe=True)
         lab.wait_until(lambda now: all(node.up and not node.keys for node in now.nodes), 60)
         print(trc("restart", "after:") + " ", orders(lab), trc("restart", "master:"), lab.master)
+        expect(
+            lab.master.name == "redis-1",
+            tr("There is no failover, so the replicas copy the empty master."),
+        )
 
 
 @exercise

@@ -194,12 +194,18 @@ def cut_link(world: WorldName) -> None:
     with ReplicationLab(world, replicas=1) as lab:
         master, replica = lab.nodes.values()
         client = lab.client(replica)
-        print(tr("before: {link_status}", link_status=client.info()["master_link_status"]))
+        before = client.info()["master_link_status"]
+        print(tr("before: {link_status}", link_status=before))
         lab.cut(master, replica)
         lab.drop(master, replica)
         lab.wait_until(lambda state: not state.linked, timeout=60)
-        print(tr("after: {link_status}", link_status=client.info()["master_link_status"]))
-        print(tr("answers PING: {answers}", answers=client.ping()))
+        after, answers = client.info()["master_link_status"], client.ping()
+    print(tr("after: {link_status}", link_status=after))
+    print(tr("answers PING: {answers}", answers=answers))
+    expect(
+        (before, after, answers) == ("up", "down", True),
+        tr("The replica reports that its link is down, and still answers PING."),
+    )
 
 
 @exercise

@@ -317,8 +317,11 @@ def repeat_failure(read_page: _ReadPage, world: WorldName, seed: int) -> None:
     """Kill one of four caches, and print how many pages each site still finds."""
     with CacheLab(world=world, caches=4, seed=seed) as lab:
         print(tr("The servers are {server}", server=lab.server))
-        for name, hits in hits_after_failure(read_page, lab, 500).items():
-            print(tr("{name}: {hits} of 500 pages are still found", name=name, hits=hits))
+        found = hits_after_failure(read_page, lab, 500)
+    for name, hits in found.items():
+        print(tr("{name}: {hits} of 500 pages are still found", name=name, hits=hits))
+    with_ring, with_modulo = found.values()
+    expect(with_ring > with_modulo, tr("The ring finds more pages than modulo."))
 
 
 @exercise

@@ -140,7 +140,10 @@ def print_stale_read(seed: int, *, has_redis: bool) -> None:
     is_real = has_redis and shutil.which("nutcracker") is not None
     if not is_real:
         print(tr("nutcracker or Redis is missing, so these are the book's own."))
-    print(stale_read_transcript("redis" if is_real else "live", seed))
+    transcript = stale_read_transcript("redis" if is_real else "live", seed)
+    print(transcript)
+    reads = [line.split()[-1] for line in transcript.splitlines() if line.startswith("GET")]
+    expect(reads == ['"new"', '"old"'], tr("The old value comes back with its shard."))
 
 
 def compare_distributions(world: WorldName, seed: int) -> tuple[ProxyView, float, float]:

@@ -222,7 +222,8 @@ def time_migrations(world: WorldName) -> list[MigrationStall]:
     kinds: list[ValueType] = ["list", "sorted set"]
     sizes = [2_000, 20_000, 200_000] if world == "redis" else [2_000, 20_000]
     with ServerPair(world, own_process=True) as pair:
-        return [pair.move(kind, size) for kind in kinds for size in sizes]
+        # On a busy machine, a single move can put the waits in the wrong order.
+        return [pair.move(kind, size, times=3) for kind in kinds for size in sizes]
 
 
 def compare_with_model(seconds: float, seed: int) -> tuple[float, str]:
