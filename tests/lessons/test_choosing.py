@@ -4,7 +4,6 @@ import pytest
 
 from redislab import SentinelLab
 from redislab.choosing import recommend
-from redislab.labs.proxy.load import OutageImpact
 from redislab.lessons.choosing import capstone, which_mode
 
 
@@ -12,16 +11,39 @@ def test_partition_table_puts_the_measurements_beside_the_plans_limits():
     plan = recommend(writes=200, outage_s=60, lost_writes=1000)["sentinel"]
     with SentinelLab(replicas=1, sentinels=1, quorum=1) as lab:
         writer = lab.writer(rate=10)
+        assert "may be too short" in which_mode.partition_table(plan, writer, []).caption
         lab.kill("redis-1")
         lab.run_for(2.05)
-        outage, lost = which_mode.partition_table(plan, writer, range(1200)).rows
+        short = which_mode.partition_table(plan, writer, [])
+        lab.restart("redis-1")
+        lab.run_for(1)
+        table = which_mode.partition_table(plan, writer, range(1200))
+    assert short.rows[0][2].startswith(">")
+    assert "too short to test the plan" in short.caption
+    outage, lost = table.rows
+    assert not table.caption
     assert float(outage[2].removesuffix(" s")) == pytest.approx(2, abs=0.15)
     assert lost[1:] == (f"{plan.failures[-1].lost:,.0f}", "1,200")
 
 
 def test_bill_shows_no_outage_without_errors():
-    bill = {"crash": OutageImpact(30, 2.46, 0), "split": OutageImpact(0, 0.3, 700)}
+    bill = {
+        "crash": capstone.Cost(30, 2.46, 0, is_ongoing=False),
+        "split": capstone.Cost(0, 0.3, 700, is_ongoing=False),
+    }
     assert capstone.bill_table(bill).rows == (("crash", 30, 2.5, 0), ("split", 0, 0, 700))
+
+
+@pytest.mark.parametrize("fault", [("kill", "redis-1"), ("partition", ["proxy-1"])])
+def test_bill_marks_an_outage_that_outlasts_its_run(fault, capsys):
+    bill, (action, victim) = {}, fault
+    with capstone.run_experiment("short", bill=bill, where="sim", seed=7, shards=2) as lab:
+        getattr(lab, action)(victim)
+        lab.run_for(0.5)
+    table = capstone.bill_table(bill)
+    assert table.rows[0][2].startswith(">0.")
+    assert "outlasted its run" in table.caption
+    assert "of outage so far" in capsys.readouterr().out
 
 
 @pytest.mark.end_to_end

@@ -130,6 +130,21 @@ def test_cluster_recovers_unless_all_nodes_move(lesson):
 
 
 @pytest.mark.end_to_end
+def test_moves_figure_waits_out_the_readers_node_timeout(lesson):
+    def shop(world):
+        return ClusterLab(world, replicas=0, seed=SEED, node_timeout_ms=8000)
+
+    figure = changing_a_running_system.moves_figure(shop, lesson["move"], lesson["states"])
+    assert [outcome.good for outcome in figure.outcomes.values()] == [True, True, False]
+    assert "with a node timeout of 8 s" in figure.recording.meta["source"]
+
+
+def test_move_that_leaves_the_cluster_up_contradicts_the_lesson():
+    with pytest.raises(AssertionError, match="down after the move"):
+        changing_a_running_system.repeat_move(lambda _: print("cluster_state:ok " * 6), "sim")
+
+
+@pytest.mark.end_to_end
 def test_order_that_moves_during_a_backup_is_in_no_file(lesson):
     arguments = (lesson[name] for name in ("shop", "snapshot", "ORDERS"))
     assert changing_a_running_system.copies_after_reshard(*arguments) == 0

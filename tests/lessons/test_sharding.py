@@ -169,6 +169,14 @@ def test_chart_has_a_tick_for_every_key_in_each_of_four_rows():
     assert sum(len(trace.x) for trace in chart.data) == 400
 
 
+def test_chart_places_the_readers_keys_as_the_readers_lab_does():
+    with RingLab(hash="murmur") as lab:
+        chart = ring_proxy.key_places_chart(lab, KEYS[:20])
+        places = {round(lab.explain(key).value / 1e9, 6) for key in KEYS[:20]}
+    ticks = [tick for trace in chart.data for tick in zip(trace.x, trace.y, strict=True)]
+    assert {x for x, row in ticks if row == "our keys"} == places
+
+
 @pytest.mark.end_to_end
 def test_proxy_about_doubles_the_latency_of_one_client():
     outcome = ring_proxy.cost_figure(ring_proxy.benchmark_proxy(7)).outcomes[1,]

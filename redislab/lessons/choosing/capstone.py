@@ -3,13 +3,13 @@
 import shutil
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 from redislab import StackLab
 from redislab.i18n import join_list, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
-from redislab.labs.proxy.load import OutageImpact
+from redislab.labs.proxy.load import Load, OutageImpact
 from redislab.labs.stack.snapshot import StackSnapshot
 from redislab.ring import Placement, Server
 from redislab.views import StackView, StatesView, Table, exercise, expect, require, vrrp
@@ -26,7 +26,16 @@ __all__ = [
     "split_proxies",
 ]
 
-_Bill = dict[str, OutageImpact]
+
+@dataclass(frozen=True, slots=True)
+class Cost(OutageImpact):
+    """A row of the bill. If the outage `is_ongoing` when the run ends, it shows only a part."""
+
+    is_ongoing: bool
+
+
+_Bill = dict[str, Cost]
+_CLIENTS = 4
 # The lesson's cells look results up by these titles, so they are translated only for display.
 _TITLES = (
     tr_noop("a proxy, without a health check"),
@@ -96,23 +105,22 @@ def run_experiment(
     # A reader's stored edit may have the title as it is displayed.
     title = {tr(each): each for each in _TITLES}.get(title, title)
     with _stack(where, seed, **options) as lab:
-        writer = lab.writer(rate=40, clients=4)
+        writer = lab.writer(rate=40, clients=_CLIENTS)
         lab.run_for(1)
         began = lab.now
         yield lab
         if settle:
             lab.wait_until(_is_routing_final, timeout=90, every=1)
         writer.stop()
-        bill[title] = impact = writer.outage_impact(began)
-    print(
-        tr(
-            "{title}: {errors} errors, {seconds:g} s of outage, {lost} writes lost",
-            title=tr(title),
-            errors=impact.errors,
-            seconds=_outage_seconds(impact),
-            lost=impact.lost,
-        )
+        impact = writer.outage_impact(began)
+    bill[title] = cost = Cost(impact.errors, impact.without_s, impact.lost, _is_failing(writer))
+    line = (
+        tr_noop("{title}: {errors} errors, {seconds:g} s of outage so far, {lost} writes lost")
+        if cost.is_ongoing
+        else tr_noop("{title}: {errors} errors, {seconds:g} s of outage, {lost} writes lost")
     )
+    seconds = _outage_seconds(cost)
+    print(tr(line, title=tr(title), errors=cost.errors, seconds=seconds, lost=cost.lost))
 
 
 def error_share(lab: StackLab) -> float:
@@ -142,6 +150,10 @@ def split_proxies(bill: _Bill, seed: int) -> tuple[int, int]:
 
 def bill_table(bill: _Bill) -> Table:
     """List what each experiment cost the client."""
+
+    def outage(cost: Cost) -> float | str:
+        return f">{_outage_seconds(cost):g}" if cost.is_ongoing else _outage_seconds(cost)
+
     return Table(
         (
             trc("bill", "what broke"),
@@ -149,11 +161,10 @@ def bill_table(bill: _Bill) -> Table:
             trc("bill", "outage (s)"),
             trc("bill", "writes lost"),
         ),
-        tuple(
-            (tr(title), impact.errors, _outage_seconds(impact), impact.lost)
-            for title, impact in bill.items()
-        ),
-        caption=tr("With 40 writes a second"),
+        tuple((tr(title), cost.errors, outage(cost), cost.lost) for title, cost in bill.items()),
+        caption=tr("With 40 writes a second. An outage with > outlasted its run.")
+        if any(cost.is_ongoing for cost in bill.values())
+        else tr("With 40 writes a second"),
     )
 
 
@@ -317,9 +328,16 @@ def _is_routing_final(state: StackSnapshot) -> bool:
     )
 
 
-def _outage_seconds(impact: OutageImpact) -> float:
+def _is_failing(writer: Load) -> bool:
+    """Return whether some shard's last write failed, or all clients were left waiting."""
+    last = {each.shard: each.ok for each in writer.requests if each.ended is not None}
+    waiting = sum(each.ended is None for each in writer.requests)
+    return not all(last.values()) or waiting == _CLIENTS
+
+
+def _outage_seconds(cost: Cost) -> float:
     # Without errors, a gap between replies is just the pause between writes.
-    return round(impact.without_s, 1) if impact.errors else 0
+    return round(cost.without_s, 1) if cost.errors or cost.is_ongoing else 0
 
 
 def _write_with_retries(trial: StackLab, key: str, seconds: float) -> bool:

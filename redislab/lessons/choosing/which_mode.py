@@ -26,12 +26,19 @@ def partition_table(plan: Plan, writer: NumberedWriter, lost: Sized) -> Table:
     """
     promised, failed = plan.failures[-1], writer.failed
     outage = (failed[-1].ended or failed[-1].sent) - failed[0].sent if failed else 0
+    measured, caption = f"{outage:.1f} s", ""
+    if not failed:
+        caption = tr("No write failed on the majority side, so the run may be too short.")
+    elif not any(write.number > failed[-1].number for write in writer.acknowledged):
+        measured = f">{measured}"
+        caption = tr("The run ended during the outage, so it's too short to test the plan.")
     return Table(
         (tr("network partition"), tr("the plan's limit"), trc("column", "measured")),
         (
-            (tr("outage on the majority side"), f"{promised.down_s:.0f} s", f"{outage:.1f} s"),
+            (tr("outage on the majority side"), f"{promised.down_s:.0f} s", measured),
             (trc("row", "acknowledged writes lost"), f"{promised.lost:,.0f}", f"{len(lost):,}"),
         ),
+        caption=caption,
     )
 
 

@@ -138,13 +138,15 @@ def moves_figure(
 
     The arguments are the lesson's functions of the same names, which the reader can edit.
     """
-
-    def draw(count: int) -> Outcome:
+    outcomes = {}
+    for count in (1, 2, 3):
         with shop("sim") as lab:
             names = list(lab.nodes)
             handles = move(lab, names[:count]) + [lab.find(name) for name in names[count:]]
             nodes = dict(zip(names, handles, strict=True))
-            lab.run_for(5)
+            # Until the node timeout has passed, a node that reaches no peer still reports ok.
+            seconds = 3 + 2 * lab.node_timeout
+            lab.run_for(seconds)
             network = _known_addresses(lab, nodes, names[:count])
             has_recovered = set(states(lab, handles)) == {"cluster_state:ok"}
         sentence = (
@@ -156,15 +158,17 @@ def moves_figure(
                 count=count,
             )
         )
-        return Outcome(sentence, network, good=has_recovered)
+        outcomes[count] = Outcome(sentence, network, good=has_recovered)
 
     return Figure(
         tr("Do the nodes find each other?"),
-        draw,
-        Slider(tr("nodes that move at once"), [1, 2, 3], start=3),
+        lambda count: outcomes[count],
+        Slider(tr("nodes that move at once"), list(outcomes), start=3),
         source=tr(
-            "A simulated cluster, five seconds after the move, with a node timeout of one second. "
-            "An arrow leads to a peer whose current address the node knows."
+            "A simulated cluster, {seconds:g} s after the move, with a node timeout of "
+            "{timeout:g} s. An arrow leads to a peer whose current address the node knows.",
+            seconds=seconds,
+            timeout=lab.node_timeout,
         ),
     )
 

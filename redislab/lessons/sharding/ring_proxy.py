@@ -84,7 +84,7 @@ def key_places_chart(lab: RingLab, keys: Sequence[str]) -> go.Figure:
     expect(used == [2, 1, 3])
     return places_of_keys(
         {
-            "4711test": (rules["fnv1a_64"], keys),
+            tr("our keys"): (lab.placement, keys),
             **{name: (rule, users) for name, rule in rules.items()},
         }
     )
@@ -248,8 +248,8 @@ def compare_proxies(keys: Sequence[str], seed: int, *, has_redis: bool) -> None:
     found = found_by_second_proxy(keys, seed, is_real=is_real)
     if not is_real:
         print(tr("nutcracker or Redis is missing, so both proxies are the book's."))
-    expect(found == 100, tr("The second proxy finds every key."))
-    print(tr("{found} of 100 keys found", found=found))
+    expect(found == len(keys), tr("The second proxy finds every key."))
+    print(tr("{found} of {total} keys found", found=found, total=len(keys)))
 
 
 @exercise

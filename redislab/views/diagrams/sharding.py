@@ -94,7 +94,7 @@ def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Fi
         for label, series in found.items()
     )
     figure = styled_figure(
-        tr("A hundred keys on the ring"),
+        tr("Where keys land on the ring"),
         x=tr("position on the ring (billions)"),
         y="",
         height=300,
@@ -122,7 +122,7 @@ def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Fi
             marker={
                 "symbol": "line-ns-open",
                 "size": 16,
-                "color": COLORS[place],
+                "color": COLORS[place % len(COLORS)],
                 "line": {"width": 2},
             },
         )
