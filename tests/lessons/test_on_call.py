@@ -1,6 +1,7 @@
 """What the figures and tables of chapter 8 show."""
 
 import re
+import sys
 
 import pytest
 
@@ -141,7 +142,7 @@ def test_moves_figure_waits_out_the_readers_node_timeout(lesson):
 
 def test_move_that_leaves_the_cluster_up_contradicts_the_lesson():
     with pytest.raises(AssertionError, match="down after the move"):
-        changing_a_running_system.repeat_move(lambda _: print("cluster_state:ok " * 6), "sim")
+        changing_a_running_system.repeat_move(lambda _: sys.stdout.write("cluster_state:ok"), "sim")
 
 
 @pytest.mark.end_to_end

@@ -27,7 +27,8 @@ def partition_table(plan: Plan, writer: NumberedWriter, lost: Sized) -> Table:
     promised, failed = plan.failures[-1], writer.failed
     outage = (failed[-1].ended or failed[-1].sent) - failed[0].sent if failed else 0
     measured, caption = f"{outage:.1f} s", ""
-    if not failed:
+    if not failed:  # a write may still be waiting for its timeout
+        measured = "\N{EN DASH}"
         caption = tr("No write failed on the majority side, so the run may be too short.")
     elif not any(write.number > failed[-1].number for write in writer.acknowledged):
         measured = f">{measured}"

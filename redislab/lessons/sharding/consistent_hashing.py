@@ -147,7 +147,7 @@ def hit_rate_chart(reads: Mapping[str, Sequence[tuple[float, bool]]], seconds: f
         label: [(after, _expected_hit_rate(scheme, after)) for after in times]
         for label, scheme in schemes.items()
     }
-    return hit_rates(reads, theory)
+    return hit_rates(reads, theory, every=min(0.5, seconds / 4))
 
 
 def hits_after_failure(read_page: _ReadPage, lab: CacheLab, pages: int) -> dict[str, int]:
