@@ -88,8 +88,16 @@ def test_every_failed_shard_is_named(captions):
         assert "redis-1 and redis-2 are down" in reader.do("kill redis-1", "kill redis-2")
         assert "and redis-3 is frozen. No shard is left" in reader.do("pause redis-3")
         assert "redis-1, redis-2 and redis-3 are down" in reader.do("kill redis-3")
+
+
+def test_keys_go_to_a_restarted_shard_only_once_it_is_back_on_the_ring(captions):
+    with RingLab(seed=1, shards=3) as lab:
+        lab.load("set", rate=20, keys=100)
+        reader = Reader(lab.view(), captions)
+        reader.do(0.5, "kill redis-1", "kill redis-2", "kill redis-3", 0.3)
         caption = reader.do("restart redis-1", 0.2)
         assert caption.startswith("redis-2 and redis-3 are down. Every shard is ejected")
+        assert "their keys go to the other shards" in reader.do(3)
 
 
 def test_every_failed_master_of_a_stack_is_named(captions):

@@ -148,16 +148,28 @@ def test_captions_are_true_through_an_interruption(view, victim):
             view.watch.run_for(6)
         else:
             press(view, STEP_BUTTON)
-        # A node that restarts forgets its end of the migration.
-        left = {"redis-1": "only on redis-4", "redis-4": "only on redis-1"}
-        ends = left.get(victim, "between redis-1 and redis-4")
-        assert f"is open {ends}" in reader.check_caption()
+        assert "is open between redis-1 and redis-4" in reader.check_caption()
         assert press(view, STEP_BUTTON) == []
         view.watch.run_for(0.25)
         assert f"after {Facts(view).members['redis-4'].count} of 150" in reader.check_caption()
         assert press(view, STEP_BUTTON) == []
         view.watch.run_for(2)
         assert "redis-4 now has 150 slots" in reader.check_caption()
+
+
+@pytest.mark.end_to_end
+@pytest.mark.node
+def test_interrupted_slot_is_not_called_open_on_an_end_that_has_closed_it(view):
+    with closing(CaptionReader()) as captions:
+        view.watch.start_reshard("redis-4", 150)
+        view.watch.run_for(0.25)
+        press(view, STEP_BUTTON)
+        ((slot, source, _),) = view.lab.topology().migrations()
+        view.lab.cli(f"CLUSTER SETSLOT {slot} STABLE", source)
+        view.watch.run_for(0.25)
+        caption = Monkey(view, 0, captions).check_caption()
+    assert "was stopped" in caption
+    assert "is open only on redis-4" in caption
 
 
 @pytest.mark.end_to_end
