@@ -7,7 +7,7 @@
 import { isCut } from "./network-layout.js";
 import { joinClauses } from "./node-labels.js";
 import { masterOf, poolChange } from "./proxy-model.js";
-import { joinList, joinSentences, tr, trn } from "./translate.js";
+import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
 import { verdictOf } from "./write-result.js";
 
 /**
@@ -63,7 +63,7 @@ const isOut = (shard) => shard.state !== "running" && !shard.servers;
 const isEjected = (shard) => shard.ejected.length > 0;
 
 /** @type {(out: Shard[]) => string} */
-const outSentence = (out) => (out.length ? tr("{clause}.", { clause: conditions(out) }) : "");
+const outSentence = (out) => (out.length ? trc("sentence", "{clause}.", { clause: conditions(out) }) : "");
 
 /**
  * `emptied` are the proxies that have ejected every shard, and `failing` is a shard that fails while it's on the ring.
