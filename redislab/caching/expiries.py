@@ -1,9 +1,11 @@
 """Find out when a lab's keys expire, and let that much time pass cheaply."""
 
 import math
+from collections.abc import Iterable
 from itertools import pairwise
 
 from redislab.caching.application import Application
+from redislab.caching.requests import Request
 from redislab.labs.core.limits import MAX_RUN_SECONDS
 from redislab.labs.internals import Internals
 from redislab.labs.lab import Lab
@@ -11,6 +13,7 @@ from redislab.labs.lab import Lab
 _SIMULATED_SECONDS_MAX = 75.0
 _REAL_SECONDS_MAX = 3.0
 _AWAKE_SECONDS = 10.0  # for background work, such as a delayed delete
+_UNITS_PER_SECOND = {"EX": 1, "PX": 1000}
 
 
 def expiry_times(lab: Lab) -> list[float]:
@@ -25,6 +28,18 @@ def expiry_times(lab: Lab) -> list[float]:
                 pipeline.pttl(key)
             times += [lab.now + ms / 1000 for ms in pipeline.execute() if ms >= 0]
     return sorted(times)
+
+
+def stored_ttls(requests: Iterable[Request]) -> list[float]:
+    """Return the TTL in seconds of each `SET` with which a request stored its own key."""
+    return [
+        float(amount) / _UNITS_PER_SECOND[option]
+        for request in requests
+        for step in request.steps
+        if step.arguments[:2] == ("SET", request.key)
+        for option, amount in pairwise(step.arguments[3:])
+        if option in _UNITS_PER_SECOND
+    ]
 
 
 def last_of_each_group(times: list[float], groups: int) -> list[float]:

@@ -88,6 +88,7 @@ def run_timeline(outcome: Outcome, history: History) -> Timeline:
     slowest = tr(
         "The slowest read took {milliseconds:,.0f} ms.", milliseconds=1000 * outcome.slowest
     )
+    caveats = [outcome.caveat] if outcome.caveat else []
     return Timeline(
         title=tr("Reads and database queries with {function}", function=history.function),
         seconds=history.window_seconds * len(history.queries),
@@ -114,8 +115,8 @@ def run_timeline(outcome: Outcome, history: History) -> Timeline:
             "A column is {seconds:g} s of traffic. A number adds up the queries below it.",
             seconds=history.window_seconds,
         ),
-        verdict=[totals, *([slowest] if history.waits else []), *outcome.problems],
-        tone="red" if outcome.problems else "teal",
+        verdict=[totals, *([slowest] if history.waits else []), *outcome.problems, *caveats],
+        tone="red" if outcome.problems else "amber" if caveats else "teal",
         log=list(_log(history)),
     )
 

@@ -4,6 +4,7 @@ Every function starts its own lab in "sim", and returns times in seconds from th
 """
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any
@@ -11,6 +12,7 @@ from typing import Any
 import redis
 
 from redislab.caching import Application, Arrival, Database
+from redislab.caching.expiries import stored_ttls
 from redislab.caching.locks import LockStrategy
 from redislab.caching.locks.faults import run_until, stop_jobs
 from redislab.caching.locks.workers import Step, Worker, Workers
@@ -39,11 +41,13 @@ class DoubleDelete:
         stale_set: When the reader stored the old value.
         second_delete: When the writer's second `DEL` ran.
         is_repaired: Whether a read after both of them returned the new value.
+        ttl: The TTL with which the reader stored the old value; infinite if it set none.
     """
 
     stale_set: float
     second_delete: float
     is_repaired: bool
+    ttl: float
 
 
 def run_double_delete(get: Function, pause: float, delay: float, seed: int = 1) -> DoubleDelete:
@@ -64,7 +68,8 @@ def run_double_delete(get: Function, pause: float, delay: float, seed: int = 1) 
             app.advance(max(pause, delay, app.database.latency))
         (later,) = app.play([Arrival(0, "get", _KEY)]).reads
     stale_set, second_delete = (each.started - start + each.latency for each in (reader, writer))
-    return DoubleDelete(stale_set, second_delete, later.value == writer.value)
+    ttl = min(stored_ttls([reader]), default=math.inf)
+    return DoubleDelete(stale_set, second_delete, later.value == writer.value, ttl)
 
 
 def time_hash_scan(count: int, seed: int = 1) -> list[tuple[float, float]]:
@@ -144,11 +149,13 @@ class RetriedDelete:
         tries: When each `DEL` was sent. All but the last one failed.
         waited: How long the update took.
         is_fresh: Whether a read after the outage returned the new value.
+        is_deleted: Whether the last `DEL` got through. If not, the key may still have expired.
     """
 
     tries: tuple[float, ...]
     waited: float
     is_fresh: bool
+    is_deleted: bool
 
 
 def run_retried_delete(get: Function, tries: int, outage: float, seed: int = 1) -> RetriedDelete:
@@ -160,10 +167,10 @@ def run_retried_delete(get: Function, tries: int, outage: float, seed: int = 1) 
         ApplicationError: The update takes more than ten seconds.
     """
     sent: list[float] = []
-    waited = 0.0
+    waited, is_deleted = 0.0, False
 
     async def update(cache: Any, db: Any, key: str, value: str) -> None:
-        nonlocal waited
+        nonlocal waited, is_deleted
         start = lab.now
         await db.write(key, value)
         for attempt in range(tries):
@@ -174,6 +181,7 @@ def run_retried_delete(get: Function, tries: int, outage: float, seed: int = 1) 
                 await cache.delete(key)
             except redis.ConnectionError, redis.TimeoutError:
                 continue
+            is_deleted = True
             break
         waited = lab.now - start
 
@@ -183,21 +191,35 @@ def run_retried_delete(get: Function, tries: int, outage: float, seed: int = 1) 
 
     with ReplicationLab(seed=seed, replicas=0) as lab:
         trial = Run(lab, Design(get, update), [("tea", "$12")]).play(scenario, 1)
-    return RetriedDelete(tuple(sent), waited, trial.outcome == "ok")
+    return RetriedDelete(tuple(sent), waited, trial.outcome == "ok", is_deleted)
 
 
-def count_attempts(buy: Function, customers: int, seed: int = 1) -> list[int]:
-    """Start all customers' `buy(cache, order)` at once, and return each one's number of attempts.
+@dataclass(frozen=True, slots=True)
+class Rush:
+    """A sale in which all customers began at once.
 
-    There is stock for everyone. Each `WATCH` counts as an attempt.
+    Attributes:
+        attempts: The number of `WATCH` commands of each customer.
+        ran: The number of transactions that Redis ran.
+        refused: The number that it refused, because a watched key had changed.
     """
+
+    attempts: tuple[int, ...]
+    ran: int
+    refused: int
+
+
+def run_rush(buy: Function, customers: int, seed: int = 1) -> Rush:
+    """Start all customers' `buy(cache, order)` at once, with one item in stock for each."""
     attempts = [0] * customers
+    errors: list[str] = []  # of each transaction; "" if it ran
 
     async def shop(cache: Any, number: int) -> None:
         request = Request(number, "update", "stock", lab.now)
         CURRENT_TRACE.set(Trace(request, lambda: lab.now, lambda _: None))
         await buy(cache, f"order {number}")
         attempts[number] = sum(step.arguments[0] == "WATCH" for step in request.steps)
+        errors.extend(step.error for step in request.steps if step.arguments[0] == "PIPELINE")
 
     async def rush(cache: Any) -> None:
         await asyncio.gather(*(shop(cache, number) for number in range(customers)))
@@ -205,4 +227,4 @@ def count_attempts(buy: Function, customers: int, seed: int = 1) -> list[int]:
     with SingleLab(seed=seed) as lab:
         lab.client().set("stock", customers)
         lab.run(rush(Application.trace(lab.async_client(decode_responses=True), "cache")))
-    return attempts
+    return Rush(tuple(attempts), errors.count(""), errors.count(redis.WatchError.__name__))

@@ -8,6 +8,7 @@ of the database lets only a few finish, so it takes several, and a TTL that outl
 
 import math
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from random import Random
 from typing import Any
@@ -32,6 +33,8 @@ TIMEOUT_SECONDS = 1.0
 WORKERS = 2
 QUERY_SECONDS = 0.2
 INITIAL_TTL_SECONDS = 40
+TTL_FACTORS = (0.75, 1.25)
+"""The range of the jitter, as factors of the TTL."""
 OUTAGE_SECONDS = 2.0
 RESTART_SECONDS = {"cache": 0, "app": 5, "database": 8}
 RECOVERED_SHARE = 0.95
@@ -90,6 +93,23 @@ class Change:
         return f"{self.verb} {self.target}" + ("" if self.value is None else f" {self.value}")
 
 
+class SuccessRates(list[float]):
+    """The share of users served in each of several periods that follow each other.
+
+    Attributes:
+        step: The length of each period, in seconds.
+    """
+
+    def __init__(self, shares: Iterable[float], step: float) -> None:
+        super().__init__(shares)
+        self.step = step
+
+    @property
+    def seconds(self) -> float:
+        """The length of all periods together."""
+        return len(self) * self.step
+
+
 class Site:
     """A healthy site: 50 requests a second, a warm cache, and a database that can answer 10.
 
@@ -129,16 +149,22 @@ class Site:
         self._ttl_factors = (0.01, 1.0)
         if warm:
             self.app.warm()
-        self._ttl_factors = (0.75, 1.25)
+        self._ttl_factors = TTL_FACTORS
         self.app.start()
 
     def run(self, seconds: float) -> Report:
         """Let some seconds pass, and report on them."""
         return self.app.run(seconds / self._speed)
 
-    def success_rates(self, seconds: int, step: int = 1) -> list[float]:
-        """Let some seconds pass, and return the share of users served in each `step` seconds."""
-        return [self.run(step).success_rate for _ in range(seconds // step)]
+    def success_rates(self, seconds: float, step: float = 1) -> SuccessRates:
+        """Let some seconds pass, and return the share of users served in each `step` seconds.
+
+        Raises:
+            ValueError: Not even one step fits into these seconds.
+        """
+        require(0 < step <= seconds, "step must be above zero, and at most seconds")
+        steps = range(int(seconds / step))
+        return SuccessRates((self.run(step).success_rate for _ in steps), step)
 
     def hit_rate(self, seconds: float) -> float | None:
         """Return the recent hit rate of the requests that were let in; None if there were none."""

@@ -17,6 +17,7 @@ from statistics import fmean
 from typing import Any
 
 from redislab.caching import Application, Arrival, Database, Query, Report, Workload
+from redislab.caching.expiries import stored_ttls
 from redislab.experiments._overload_picture import History, count_history, is_slow, run_timeline
 from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
@@ -59,6 +60,12 @@ class Outcome:
         failures: The requests that raised an exception, timed out or returned a wrong value.
         problems: One sentence for each requirement that the run broke; empty if it passed.
         history: The counts over time, for the timeline.
+        seconds: The length of the run.
+        rate: The reads per second that it was asked to send.
+        missing_keys: The number of different missing rows that reads could ask for.
+        ttl_range: The shortest and the longest TTL that `get` stored a row with, in seconds. None
+            if it stored none with a TTL.
+        caveat: A sentence if the run is too short to show what it tests, and otherwise "".
     """
 
     reads: int
@@ -76,6 +83,11 @@ class Outcome:
     failures: int
     problems: tuple[str, ...]
     history: History | None = field(default=None, repr=False, compare=False)
+    seconds: float = 0.0
+    rate: float = 0.0
+    missing_keys: int = 0
+    ttl_range: tuple[float, float] | None = None
+    caveat: str = ""
 
     @property
     def mean_burst(self) -> float:
@@ -120,8 +132,7 @@ def run_stampede(
         app = Application(lab, get, _write_only, workload=workload, database=database)
         # Unlike `warm`, this query takes its usual time, which early recomputation measures.
         app.play([Arrival(0, "get", key) for key in workload.all_keys()])
-        _change_all_rows(app)
-        outcome = _evaluate(app, get, app.run(seconds), max_staleness)
+        outcome = _run_expiry(app, get, seconds, max_staleness)
     if outcome.mean_burst > 2 + rate * query_seconds / 2:
         problem = tr(
             "Each recomputation of the hot key took {queries:,.0f} queries on average.",
@@ -179,7 +190,14 @@ def run_penetration(
             lab.run(prepare(app.cache, workload.all_keys()))
         app.warm()
         app.start()
-        outcome = _evaluate(app, get, app.play(plan), max_staleness)
+        outcome = _evaluate(app, get, app.play(plan), seconds, max_staleness)
+        is_found = any(x.kind == "get" and x.key == _NEW_ROW and x.value for x in app.requests)
+    if not is_found and outcome.staleness <= max_staleness:
+        caveat = tr(
+            "This run of {seconds:g} s is too short to show whether the new row is found in time.",
+            seconds=seconds,
+        )
+        outcome = replace(outcome, caveat=caveat)
     if outcome.missing_queries > _MISSING_SHARE_MAX * outcome.missing_reads:
         problem = tr(
             "{reads:,} reads for rows that don't exist caused {queries:,} queries.",
@@ -218,8 +236,7 @@ def run_avalanche(
     with SingleLab(world, seed=seed) as lab:
         app = Application(lab, get, _write_only, workload=workload, database=database)
         app.warm()
-        _change_all_rows(app)
-        outcome = _evaluate(app, get, app.run(seconds), max_staleness)
+        outcome = _run_expiry(app, get, seconds, max_staleness)
     if outcome.longest_queue > _QUEUE_LENGTH_MAX:
         problem = tr(
             "Up to {queries:,} queries were waiting for the database.",
@@ -259,7 +276,9 @@ def _change_all_rows(app: Application) -> None:
     database.workers, database.latency = settings
 
 
-def _evaluate(app: Application, get: Function, traffic: Report, max_staleness: float) -> Outcome:
+def _evaluate(
+    app: Application, get: Function, traffic: Report, seconds: float, max_staleness: float
+) -> Outcome:
     """Stop the traffic, let its last requests end, and check what all scenarios require."""
     rows = set(app.database.keys())
     app.stop()
@@ -270,6 +289,7 @@ def _evaluate(app: Application, get: Function, traffic: Report, max_staleness: f
     app.close()
     queries = [query for query in report.queries if query.kind == "read"]
     staleness = max((each.age for each in report.stale_reads), default=0.0)
+    ttls = stored_ttls(report.reads)
     problems = [
         tr("{count:,} of the calls failed: {cause}.", count=count, cause=cause)
         for cause, count in report.causes[:1]
@@ -298,7 +318,26 @@ def _evaluate(app: Application, get: Function, traffic: Report, max_staleness: f
         failures=len(report.failures),
         problems=tuple(problems),
         history=count_history(getattr(get, "__name__", "get"), report, app.database),
+        seconds=seconds,
+        rate=app.workload.rate,
+        missing_keys=app.workload.missing_keys if app.workload.missing else 0,
+        ttl_range=(min(ttls), max(ttls)) if ttls else None,
     )
+
+
+def _run_expiry(app: Application, get: Function, seconds: float, max_staleness: float) -> Outcome:
+    """Change the cached rows and run the traffic, which shows little unless most keys expire."""
+    _change_all_rows(app)
+    traffic = app.run(seconds)
+    outcome = _evaluate(app, get, traffic, seconds, max_staleness)
+    reloaded = {query.key for query in traffic.queries if query.kind == "read"}
+    if len(reloaded) > app.workload.keys / 2:
+        return outcome
+    caveat = tr(
+        "This run of {seconds:g} s is too short to show what happens when cached values expire.",
+        seconds=seconds,
+    )
+    return replace(outcome, caveat=caveat)
 
 
 async def _extra_key_sizes(app: Application) -> list[int]:

@@ -5,10 +5,10 @@ import redis
 
 from redislab.caching.locks import LockStrategy
 from redislab.experiments.cache_tuning import (
-    count_attempts,
     run_double_delete,
     run_handover,
     run_retried_delete,
+    run_rush,
     time_hash_scan,
 )
 
@@ -88,4 +88,5 @@ def test_each_purchase_with_watch_sends_the_other_customers_back():
                 except redis.WatchError:
                     continue
 
-    assert sorted(count_attempts(buy, customers=4)) == [1, 2, 3, 4]
+    rush = run_rush(buy, customers=4)
+    assert (sorted(rush.attempts), rush.ran, rush.refused) == ([1, 2, 3, 4], 4, 6)

@@ -9,6 +9,7 @@ from dataclasses import asdict
 import pytest
 
 from redislab.caching import ApplicationError, Query
+from redislab.experiments._overload_picture import run_timeline
 from redislab.experiments.overload import burst_sizes, run_avalanche, run_penetration, run_stampede
 
 
@@ -37,6 +38,20 @@ async def always_none(cache, db, key):
 )
 def test_caching_nothing_or_forever_fails(scenario, get, problem):
     assert problem in " ".join(scenario(get, seconds=1, max_staleness=0.25).problems)
+
+
+@pytest.mark.parametrize("scenario", [run_stampede, run_avalanche])
+def test_run_that_ends_before_the_expiry_says_so_and_is_not_green(scenario):
+    early, expired = (scenario(caching_for(ttl), seconds=0.6) for ttl in (3000, 50))
+    timeline = run_timeline(early, early.history)
+    assert (timeline.tone, early.problems, early.ttl_range) == ("amber", (), None)
+    assert "0.6 s is too short" in timeline.verdict[-1]
+    assert (expired.caveat, expired.ttl_range) == ("", (0.05, 0.05))
+
+
+@pytest.mark.parametrize(("milliseconds", "is_too_short"), [(3000, True), (200, False)])
+def test_run_is_too_short_if_the_new_row_may_still_be_found_in_time(milliseconds, is_too_short):
+    assert bool(run_penetration(caching_for(milliseconds), seconds=1).caveat) == is_too_short
 
 
 def test_frequent_small_recomputations_fail_the_stampede():

@@ -24,6 +24,9 @@ RUN = Outcome(
     extra_bytes=1200,
     failures=2,
     problems=(),
+    seconds=11,
+    rate=100,
+    missing_keys=5000,
 )
 
 
@@ -55,6 +58,17 @@ def test_watch_conflicts_grow_with_the_customers():
     assert 0 < 4 * few < many
 
 
+@pytest.mark.end_to_end
+def test_customer_who_is_turned_away_is_not_a_sale():
+    async def keep_two(cache, order):
+        return order not in {"order 0", "order 1"} and await buy_with_watch(cache, order)
+
+    outcome = sold_twice.conflicts_figure(keep_two, 1).outcomes[6,]
+    assert "so 4 sales take" in outcome.sentence
+    assert "buy nothing: 2." in outcome.sentence
+    assert len(outcome.marks[0].boxes) == 4
+
+
 def test_fixed_window_lets_a_burst_of_three_through():
     async def allow(cache, user):
         _, count = await cache.pipeline().set(user, 0, ex=60, nx=True).incr(user).execute()
@@ -64,11 +78,12 @@ def test_fixed_window_lets_a_burst_of_three_through():
 
 
 @pytest.mark.end_to_end
-def test_searches_print_a_verdict_each(capsys):
+def test_searches_print_a_verdict_each_and_reject_a_run_that_differs(capsys):
     async def refuse(_cache, _order):
         return False
 
-    sold_twice.print_searches(refuse, refuse, refuse, "sim")
+    with pytest.raises(AssertionError, match="differs from the lesson"):
+        sold_twice.print_searches(refuse, refuse, refuse, "sim")
     assert capsys.readouterr().out.splitlines() == [
         *["refuse, no fault: 1 of 1 possible run went wrong."] * 2,
         *["refuse, lost reply: 1 of 1 possible run went wrong."] * 2,
@@ -107,9 +122,19 @@ def test_tables_put_each_run_into_its_own_row():
     table = stampede.stampede_table(RUN, other, RUN, RUN)
     assert table.rows[1] == ("single flight", 3, 3, 40, "0.25 s", "3.0 s")
     table = stampede.penetration_table(RUN, RUN, RUN, other)
-    assert table.rows[3] == ("Bloom filter", "scraper", "1.0%", "1,200 bytes", "3.0 s")
+    assert table.rows[3] == ("Bloom filter", "scraper, 5,000 IDs", "1.0%", "1,200 bytes", "3.0 s")
     table = stampede.avalanche_table(RUN, RUN, other)
-    assert table.rows[2] == ("TTL jitter of ±50%", 99, "0.25 s", 2, "3.0 s")
+    assert table.rows[2] == ("TTL jitter", 99, "0.25 s", 2, "3.0 s")
+
+
+def test_tables_take_their_labels_from_the_runs():
+    other = replace(RUN, seconds=2, missing_keys=7, ttl_range=(2.7, 3.3), caveat="Too short.")
+    table = stampede.stampede_table(RUN, other, RUN, RUN)
+    assert table.caption == "One hot key, read 100 times a second for 11 / 2 seconds"
+    table = stampede.penetration_table(RUN, other, RUN, RUN)
+    assert table.rows[1][:2] == ("negative caching (run too short)", "7 dead links")
+    table = stampede.avalanche_table(RUN, RUN, replace(other, caveat=""))
+    assert table.rows[2][0] == "TTL jitter, 2.7 to 3.3 s"
 
 
 def test_bloom_filter_passes_one_percent_at_its_planned_size():
@@ -122,12 +147,31 @@ def test_bloom_filter_passes_one_percent_at_its_planned_size():
     assert overfull > 50
 
 
+def test_bloom_filter_with_one_byte_hashes_passes_every_key():
+    def positions(key, _bits, hashes):
+        return [crc32(f"{number}:{key}".encode()) % 256 for number in range(hashes)]
+
+    assert stampede.bloom_figure(positions).outcomes[9.6, 1000].marks[-1].value == 100
+
+
 @pytest.mark.end_to_end
 def test_only_wide_jitter_fits_the_database():
     figure = stampede.jitter_figure(3, 1)
     assert "expire at once" in sentence(figure, 0)
     assert "above the database's capacity" in sentence(figure, 0)
     assert "within the database's capacity, and no reads time out" in sentence(figure, 50)
+
+
+def test_jitter_run_grows_with_the_ttl_and_gives_no_verdict_beyond_its_limit(monkeypatch):
+    def run_avalanche(*_, seconds):
+        return replace(RUN, load=(0,) * round(4 * seconds), failures=0)
+
+    monkeypatch.setattr(stampede.overload, "run_avalanche", run_avalanche)
+    outcome = stampede.jitter_figure(6, 1).outcomes[50,]
+    assert outcome.marks[1].points[-1][0] > 9
+    outcomes = stampede.jitter_figure(12, 1).outcomes
+    assert [each.good for each in outcomes.values()] == [True, True, True, None, None]
+    assert "this run of 15 s is too short" in outcomes[50,].sentence
 
 
 def test_locks_open_with_an_overwritten_counter():

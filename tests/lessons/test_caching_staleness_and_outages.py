@@ -2,8 +2,10 @@
 
 import pytest
 
+from redislab import SingleLab
 from redislab.caching import invalidation
 from redislab.caching.strategies import write_then_delete
+from redislab.experiments.on_call import Site, SuccessRates
 from redislab.lessons.caching import cache_aside, eviction, failed_delete, on_call, test_your_code
 
 
@@ -18,6 +20,29 @@ def test_second_delete_repairs_the_cache_only_if_it_outlasts_the_reader():
     assert {key: each.good for key, each in outcomes.items()} == {
         (pause, wait): pause < wait for pause, wait in outcomes
     }
+
+
+async def get_with_short_ttl(cache, db, key):
+    if (value := await cache.get(key)) is None:
+        value = await db.read(key)
+        await cache.set(key, value, ex=1)
+    return value
+
+
+@pytest.mark.end_to_end
+def test_stale_set_with_a_ttl_does_not_last_forever():
+    outcomes = cache_aside.double_delete_figure(get_with_short_ttl, seed=1).outcomes
+    for position in ((0.9, 0.5), (0.1, 1.5)):  # the second DEL is too early, and too late
+        assert "until its TTL of 1 s runs out" in outcomes[position].sentence
+        assert outcomes[position].marks[2].value == pytest.approx(1)
+    assert outcomes[0.2, 0.5].good
+
+
+@pytest.mark.end_to_end
+def test_expiry_during_an_outage_is_not_a_delete_that_got_through():
+    outcome = failed_delete.retries_figure(get_with_short_ttl, seed=1).outcomes[4, 3]
+    assert "No DEL gets through, but the old price has expired" in outcome.sentence
+    assert (outcome.marks[2].text, outcome.good) == ("4 of 4 failed", False)
 
 
 def test_table_shows_a_stale_set_only_without_a_lease():
@@ -48,9 +73,23 @@ def test_peak_trace_is_the_same_each_time():
     assert eviction.trace_at_peak() == eviction.trace_at_peak()
 
 
-def test_waiting_chart_has_a_percentage_for_every_two_seconds():
-    (line,) = on_call.waiting_chart([0.25, 0]).data
-    assert (line.x, line.y) == ((2, 4), (25, 0))
+def test_waiting_chart_takes_its_axis_and_its_description_from_the_run():
+    chart = on_call.waiting_chart(SuccessRates([0.25, 0.5, 0.1], step=20))
+    assert (chart.data[0].x, chart.data[0].y) == ((20, 40, 60), (25, 50, 10))
+    assert chart.layout.title.text == "Waiting"
+    assert "the 60 s after Redis is back. It peaks at 50%, and ends at 10%." in str(
+        chart.layout.meta
+    )
+
+
+def test_waiting_chart_says_that_a_run_is_too_short():
+    with SingleLab() as lab:
+        site = Site(lab, warm=False)
+        chart = on_call.waiting_chart(site.success_rates(1, step=0.5))
+        with pytest.raises(ValueError, match="at most seconds"):
+            site.success_rates(1, step=2)
+    assert chart.data[0].x == (0.5, 1)
+    assert chart.layout.title.text == "Too short to tell: only 1 s"
 
 
 def test_restart_table_has_a_row_for_each_part():

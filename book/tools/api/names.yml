@@ -58,6 +58,7 @@ received:
   redislab.experiments.flash_sale.runs: [Run, Scenario, Search, Step]
   redislab.experiments.gossip.analysis: [Traffic]
   redislab.experiments.memory_release: [MemoryStep]
+  redislab.experiments.on_call: [SuccessRates]
   redislab.experiments.overload: [Outcome]
   redislab.experiments.sentinel_tuning: [FailoverTimeline]
   redislab.experiments.stale_reads: [Read, ReadStats]

@@ -1,6 +1,7 @@
 """The checkers and figures of lesson 7.1, Cache-Aside and Stale Data."""
 
 import asyncio
+import math
 from typing import Any
 
 from redislab import SingleLab
@@ -47,6 +48,7 @@ __all__ = [
     "stale_set_table",
 ]
 
+_EDGE_SECONDS = 2.5  # of the figure, where a longer bar ends
 _LAG_SECONDS = 0.3
 _TIMEOUT_SECONDS = 5
 _MARKER_SECONDS_MAX = 3.0  # a longer marker is outlasted only by a lone reader
@@ -68,15 +70,23 @@ def double_delete_figure(get: Function, seed: int) -> Figure:
     def draw(pause: float, wait: float) -> Outcome:
         run = run_double_delete(get, pause, wait, seed)
         stored, deleted = run.stale_set, run.second_delete
-        if run.is_repaired:
+        is_removed = stored < deleted < stored + run.ttl
+        if is_removed:
             end, served = deleted, f"{deleted - stored:.1f} s"
             sentence = tr(
                 "The stale set comes first, so the second DEL removes it. Until then, the old "
                 "value is served for {served}.",
                 served=served,
             )
+        elif run.ttl < math.inf:
+            end, served = min(stored + run.ttl, _EDGE_SECONDS), f"{run.ttl:g} s"
+            sentence = tr(
+                "The second DEL finds nothing, so the old value is served until its TTL of "
+                "{served} runs out.",
+                served=served,
+            )
         else:
-            end, served = 2.5, tr("forever")  # to the edge of the picture
+            end, served = _EDGE_SECONDS, tr("forever")
             sentence = tr(
                 "The second DEL comes {seconds:.1f} s before the stale set and finds nothing, so "
                 "the old value stays.",
@@ -88,7 +98,7 @@ def double_delete_figure(get: Function, seed: int) -> Figure:
             Bar(tr("reader stalls"), stored, f"{pause:g} s", "amber"),
             Bar(tr("cache is stale"), end - stored, served, "red", start=stored),
             Limit(tr("second DEL"), deleted),
-            good=run.is_repaired,
+            good=is_removed and run.is_repaired,
         )
 
     return Figure(

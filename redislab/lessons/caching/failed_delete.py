@@ -92,14 +92,16 @@ def retries_figure(get: Function, seed: int) -> Figure:
 
     def draw(tries: int, outage: float) -> Outcome:
         run = run_retried_delete(get, tries, outage, seed)
-        last: Color = "teal" if run.is_fresh else "red"
+        last: Color = "teal" if run.is_deleted else "red"
         ticks: list[tuple[float, Color]] = [(at, "red") for at in run.tries[:-1]]
         ticks.append((run.tries[-1], last))
-        story = (
-            tr("Try {number} gets through, so the cache is right", number=len(ticks))
-            if run.is_fresh
-            else tr("The writer gives up before a DEL gets through, so the old price stays")
-        )
+        if run.is_deleted:
+            story = tr("Try {number} gets through, so the cache is right", number=len(ticks))
+        elif run.is_fresh:
+            story = tr("No DEL gets through, but the old price has expired by the next read")
+        else:
+            story = tr("The writer gives up before a DEL gets through, so the old price stays")
+        failed = len(ticks) - run.is_deleted
         return Outcome(
             tr("{story}. The user has waited {waited:.1f} s.", story=story, waited=run.waited),
             Bar(tr("Redis is away"), outage, f"{outage:g} s", "gray"),
@@ -107,10 +109,10 @@ def retries_figure(get: Function, seed: int) -> Figure:
             Ticks(
                 tr("DEL is sent"),
                 ticks,
-                tr("{failed} of {sent} failed", failed=len(ticks) - run.is_fresh, sent=len(ticks)),
+                tr("{failed} of {sent} failed", failed=failed, sent=len(ticks)),
                 legend=[(tr("fails"), "red"), (tr("gets through"), "teal")],
             ),
-            good=run.is_fresh,
+            good=run.is_deleted,
         )
 
     return Figure(
@@ -126,17 +128,20 @@ def retries_figure(get: Function, seed: int) -> Figure:
     )
 
 
-def print_trial(name: str, design: Design, fault: str, world: WorldName, seed: int) -> None:
-    """Run a trial, and print its summary under the names of the design and the fault."""
+def print_trial(name: str, design: Design, fault: str, world: WorldName, seed: int) -> Trial:
+    """Run and return a trial, and print its summary under the names of the design and the fault."""
     print(tr("{name}, {fault}", name=name, fault=fault_label(fault)))
-    print("  " + run_trial(design, fault, world, seed=seed).summary)
+    trial = run_trial(design, fault, world, seed=seed)
+    print("  " + trial.summary)
+    return trial
 
 
 def repeat_outbox_trials(outbox: Design, world: WorldName, seed: int) -> None:
     """Run two of the lesson's trials again, and print the results."""
     print_server(world)
-    for fault in ("short outage", "failover"):
-        print_trial("outbox", outbox, fault, world, seed)
+    faults = ("short outage", "failover")
+    outcomes = [print_trial("outbox", outbox, fault, world, seed).outcome for fault in faults]
+    expect(outcomes == ["ok", "stale"])
 
 
 @exercise

@@ -97,11 +97,15 @@ def ttl_figure(release: Function, seed: int) -> Figure:
 
 
 def repeat_failovers(world: WorldName, seed: int, **strategies: LockStrategy) -> None:
-    """Run each strategy through a failover, and print the results."""
+    """Run a plain lock and the two with tokens through a failover, and print the results."""
     print_server(world)
+    verdicts = []
     for name, strategy in strategies.items():
         print(tr("{name}, with a failover", name=name))
-        print(run_trial(strategy, "failover", world, seed=seed).summary)
+        report = run_trial(strategy, "failover", world, seed=seed)
+        print(report.summary)
+        verdicts.append(report.verdict)
+    expect(verdicts == ["lost update", "lost update", "two holders"])
 
 
 @exercise

@@ -9,11 +9,18 @@ from redislab import SingleLab
 from redislab.caching import Application, Arrival, Database, Workload
 from redislab.caching.handler import Function
 from redislab.caching.plans import row_key
-from redislab.experiments.on_call import KEYS, QUERY_SECONDS, Site
+from redislab.experiments.on_call import (
+    INITIAL_TTL_SECONDS,
+    KEYS,
+    QUERY_SECONDS,
+    TTL_FACTORS,
+    Site,
+    SuccessRates,
+)
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons.caching._checking import exercise, require_right_values
-from redislab.views import Boxes, Curve, Figure, Limit, Outcome, Slider, Table, require
+from redislab.views import Boxes, Curve, Figure, Limit, Outcome, Slider, Table, expect, require
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go
@@ -32,24 +39,34 @@ _DRAIN_SECONDS = 30  # for the queries that wait in the database or in the reade
 _STEPS_MAX = 8
 
 
-def waiting_chart(shares: Sequence[float]) -> go.Figure:
-    """Plot the share of users served in each two seconds."""
+def waiting_chart(shares: SuccessRates) -> go.Figure:
+    """Plot the share of users served in each step of the wait."""
     from redislab.views.diagrams.figures import styled_figure
 
+    # The first few keys prop the site up until they expire.
+    is_too_short = shares.seconds <= INITIAL_TTL_SECONDS * max(TTL_FACTORS)
+    title = (
+        tr("Too short to tell: only {seconds:g} s", seconds=shares.seconds)
+        if is_too_short
+        else trc("chart title", "Waiting")
+    )
     figure = styled_figure(
-        trc("chart title", "Waiting"),
+        title,
         alt=tr(
-            "The share of users served after Redis is back. It never gets near 100%, and ends at "
-            "zero."
+            "The share of users served in the {seconds:g} s after Redis is back. It peaks at "
+            "{peak:.0%}, and ends at {last:.0%}.",
+            seconds=shares.seconds,
+            peak=max(shares),
+            last=shares[-1],
         ),
         x=trc("time axis", "seconds"),
         y=tr("users served (%)"),
         height=300,
     )
     figure.add_scatter(
-        x=[2 * (index + 1) for index in range(len(shares))],
+        x=[shares.step * (index + 1) for index in range(len(shares))],
         y=[100 * share for share in shares],
-        mode="lines",
+        mode="lines" if shares[1:] else "markers",
         fill="tozeroy",
         showlegend=False,
     )
@@ -68,7 +85,7 @@ def restart_table(after: Mapping[str, tuple[float, int]]) -> Table:
         tuple(
             (labels.get(part, part), f"{share:.0%}", keys) for part, (share, keys) in after.items()
         ),
-        caption=tr("Fifteen seconds after each restart"),
+        caption=tr("The site after each restart"),
     )
 
 
@@ -94,7 +111,7 @@ def queue_figure(seed: int) -> Figure:
             ),
             Curve(
                 tr("users served"),
-                [(2 * index + 1, 100 * share) for index, share in enumerate(shares)],
+                [(shares.step * (at + 0.5), 100 * share) for at, share in enumerate(shares)],
             ),
             Limit(tr("all users"), 100),
             Boxes(
@@ -125,10 +142,13 @@ def print_incident(world: WorldName, seed: int) -> None:
         site = Site(lab, speed=4)
         site.lose_cache()
         site.run(10)
-        print(tr("after waiting: {share:.0%} served", share=site.run(4).success_rate))
+        waited = site.run(4).success_rate
+        print(tr("after waiting: {share:.0%} served", share=waited))
         site.execute("set queue 4")
         site.run(22)
-        print(tr("with a queue of 4: {share:.0%} served", share=site.run(4).success_rate))
+        shed = site.run(4).success_rate
+        print(tr("with a queue of 4: {share:.0%} served", share=shed))
+    expect(waited < shed)
 
 
 @exercise

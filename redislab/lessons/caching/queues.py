@@ -7,7 +7,7 @@ from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons._servers import print_server
 from redislab.lessons.caching._job_story import JobStory
-from redislab.lessons.caching._killed_consumers import kill_consumers
+from redislab.lessons.caching._killed_consumers import JobCounts, kill_consumers
 from redislab.lessons.caching.failed_delete import check_flush, print_trial
 from redislab.views import Bar, Figure, Outcome, Slider, Ticks, expect
 from redislab.views.diagrams.sequence import OrderView
@@ -92,6 +92,12 @@ def repeat_queue_trials(
 ) -> None:
     """Run the lesson's two queues and its failover again, and print the results."""
     print_server(world)
-    print("list:", kill_consumers(from_list, "list", world, seed=seed))
-    print("stream:", kill_consumers(from_stream, "stream", world, seed=seed))
-    print_trial("write_behind", write_behind, "failover", world, seed)
+    listed = kill_consumers(from_list, "list", world, seed=seed)
+    print("list:", listed)
+    streamed = kill_consumers(from_stream, "stream", world, seed=seed)
+    print("stream:", streamed)
+    behind = print_trial("write_behind", write_behind, "failover", world, seed)
+    # The kills are tied to jobs, so these counts don't depend on the machine's speed.
+    expect(listed == JobCounts(lost=3, repeated=0, left=0))
+    expect(streamed == JobCounts(lost=0, repeated=2, left=0))
+    expect(behind.outcome == "lost")

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from redislab import SingleLab
-from redislab.experiments.cache_tuning import count_attempts
+from redislab.experiments.cache_tuning import run_rush
 from redislab.experiments.flash_sale import Run, Scenario, explore, limiter, run_failover, sale
 from redislab.i18n import join_sentences, tr
 from redislab.labs.core.arguments import WorldName
@@ -13,7 +13,7 @@ from redislab.lessons._processes import new_process_per_call
 from redislab.lessons._servers import print_server
 from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching.searching import Function, dispatch, require_correct_runs
-from redislab.views import Boxes, Figure, Outcome, SaleOrdersView, SaleView, Slider, require
+from redislab.views import Boxes, Figure, Outcome, SaleOrdersView, SaleView, Slider, expect, require
 
 __all__ = [
     "check_bundle",
@@ -63,24 +63,25 @@ def conflicts_figure(buy: Function, seed: int) -> Figure:
     """Count the transactions that `WATCH` aborts, for each number of simultaneous customers."""
 
     def draw(customers: int) -> Outcome:
-        attempts = count_attempts(buy, customers, seed)
-        failed = sum(attempts) - customers
+        rush = run_rush(buy, customers, seed)
         story = (
             tr(
                 "Each purchase sends the other customers in flight back to the start, so "
                 "{customers} sales take {attempts} attempts, at three round trips each. The last "
                 "customer needs {most} attempts.",
-                customers=customers,
-                attempts=sum(attempts),
-                most=max(attempts),
+                customers=rush.ran,
+                attempts=sum(rush.attempts),
+                most=max(rush.attempts),
             )
-            if failed
+            if rush.refused
             else tr("Nobody gets in between, so no attempt fails.")
         )
+        unserved = customers - rush.ran
+        rest = tr("Customers who buy nothing: {count}.", count=unserved) if unserved > 0 else ""
         return Outcome(
-            story,
-            Boxes(tr("EXEC ran"), [("", "teal")] * customers, f"{customers}"),
-            Boxes(tr("EXEC refused"), [("", "red")] * failed, f"{failed}"),
+            join_sentences([story, rest]),
+            Boxes(tr("EXEC ran"), [("", "teal")] * rush.ran, f"{rush.ran}"),
+            Boxes(tr("EXEC refused"), [("", "red")] * rush.refused, f"{rush.refused}"),
         )
 
     return Figure(
@@ -108,11 +109,16 @@ def print_searches(
     print_server(world)
     labels = {"": tr("no fault"), "lost reply": tr("lost reply")}
     searches = ((buy, ""), (buy_with_lua, ""), (buy_with_lua, "lost reply"))
+    went_wrong = []
     for function, fault in (*searches, (buy_once, "lost reply")):
-        summary = explore(function, sale(stock=1), world, fault=fault).summary
-        name = function.__name__
+        search = explore(function, sale(stock=1), world, fault=fault)
+        went_wrong.append(search.failure is not None)
+        name, summary = function.__name__, search.summary
         print(tr("{name}, {fault}: {summary}", name=name, fault=labels[fault], summary=summary))
-    print(tr("buy_once, failover: {verdict}", verdict=run_failover(buy_once, world).verdict))
+    failover = run_failover(buy_once, world)
+    print(tr("buy_once, failover: {verdict}", verdict=failover.verdict))
+    expect(went_wrong == [True, False, True, False])
+    expect(failover.answers == {"alice": True, "bob": True})
 
 
 @exercise

@@ -40,6 +40,7 @@ from redislab.views import (
     Outcome,
     Slider,
     Table,
+    expect,
     require,
 )
 
@@ -58,6 +59,9 @@ __all__ = [
 
 _SHOWN_BITS = 120
 _CAPACITY = 80  # the queries per second of the database in `run_avalanche`
+_JITTER_PERCENTS = (0, 10, 20, 30, 50)
+_RELOAD_SECONDS = 0.5  # after the last expiry, until most keys have been read again
+_JITTER_SECONDS_MIN, _JITTER_SECONDS_MAX = 5, 15  # longer runs would keep a browser busy
 
 _QUERY_SECONDS = 0.2
 _EXPIRED_SECONDS = 3.5  # after a value was cached
@@ -140,7 +144,7 @@ def stampede_table(
     )
     rows = tuple(
         (
-            name,
+            _row_label(name, run),
             len(run.bursts),
             run.queries,
             run.slow_reads,
@@ -149,7 +153,12 @@ def stampede_table(
         )
         for name, run in runs
     )
-    return Table(head, rows, caption=tr("One hot key, read 100 times a second for 11 seconds"))
+    caption = tr(
+        "One hot key, read {rate} times a second for {seconds} seconds",
+        rate=_distinct(run.rate for _, run in runs),
+        seconds=_distinct(run.seconds for _, run in runs),
+    )
+    return Table(head, rows, caption)
 
 
 def penetration_table(
@@ -159,11 +168,12 @@ def penetration_table(
     filtered: overload.Outcome,
 ) -> Table:
     """Compare negative caching and a Bloom filter on reads of rows that don't exist."""
+    links, scraper = tr_noop("{count:,} dead links"), tr_noop("scraper, {count:,} IDs")
     runs = (
-        (tr("cache-aside"), tr("dead links"), unprotected),
-        (tr("negative caching"), tr("dead links"), dead_links),
-        (tr("negative caching"), tr("scraper"), scraped),
-        (tr("Bloom filter"), tr("scraper"), filtered),
+        (tr("cache-aside"), links, unprotected),
+        (tr("negative caching"), links, dead_links),
+        (tr("negative caching"), scraper, scraped),
+        (tr("Bloom filter"), scraper, filtered),
     )
     head = (
         tr("strategy"),
@@ -174,25 +184,33 @@ def penetration_table(
     )
     rows = tuple(
         (
-            name,
-            traffic,
+            _row_label(name, run),
+            tr(traffic, count=run.missing_keys),
             f"{run.missing_queries / run.missing_reads:.1%}",
             tr("{size:,} bytes", size=run.extra_bytes),
             f"{run.staleness:.1f} s",
         )
         for name, traffic, run in runs
     )
-    return Table(head, rows, caption=tr("100 reads a second for missing rows, for 4 seconds"))
+    caption = tr(
+        "100 reads a second for missing rows, for {seconds} seconds",
+        seconds=_distinct(run.seconds for *_, run in runs),
+    )
+    return Table(head, rows, caption)
 
 
 def avalanche_table(
     together: overload.Outcome, coalesced: overload.Outcome, spread: overload.Outcome
 ) -> Table:
     """Compare cache-aside, single flight and TTL jitter on keys that were cached at once."""
+    jitter = tr("TTL jitter")
+    if spread.ttl_range:
+        low, high = spread.ttl_range
+        jitter = tr("TTL jitter, {low:.1f} to {high:.1f} s", low=low, high=high)
     runs = (
         (tr("cache-aside"), together),
         (tr("single flight"), coalesced),
-        (tr("TTL jitter of ±50%"), spread),
+        (jitter, spread),
     )
     head = (
         tr("strategy"),
@@ -202,7 +220,13 @@ def avalanche_table(
         tr("stale for"),
     )
     rows = tuple(
-        (name, run.longest_queue, f"{run.slowest:.2f} s", run.failures, f"{run.staleness:.1f} s")
+        (
+            _row_label(name, run),
+            run.longest_queue,
+            f"{run.slowest:.2f} s",
+            run.failures,
+            f"{run.staleness:.1f} s",
+        )
         for name, run in runs
     )
     return Table(head, rows, caption=tr("100 keys cached at once; users give up after one second"))
@@ -212,12 +236,14 @@ def bloom_figure(positions: Callable[[str, int, int], Iterable[int]]) -> Figure:
     """Fill Bloom filters of several sizes, using `positions(key, bits, hashes)`."""
     # Hash each key once, for all sizes.
     digests = [list(positions(f"product:{number}", 2**64, 10)) for number in range(4000)]
+    # A short digest has so few values that it can't reach every bit.
+    hash_values = len({each for key in digests for each in key})
 
     def draw(bits_per_key: float, added: int) -> Outcome:
         size, hashes = round(1000 * bits_per_key), math.ceil(bits_per_key * math.log(2))
         ones = {each % size for key in digests[:added] for each in key[:hashes]}
         full = len(ones) / size
-        passed = full**hashes
+        passed = (len(ones) / min(size, hash_values)) ** hashes
         rate = f"{passed:.2%}" if passed < 0.01 else f"{passed:.1%}"
         return Outcome(
             tr(
@@ -246,8 +272,8 @@ def bloom_figure(positions: Callable[[str, int, int], Iterable[int]]) -> Figure:
         Slider(tr("keys added"), [750, 1000, 1500, 2000, 3000, 4000], start=1000),
         unit="%",
         source=tr(
-            "A bitmap filled with the hashes above. The false positive rate is the share of set "
-            "bits to the power of the hashes."
+            "A bitmap filled with the hashes above. The false positive rate is the chance that a "
+            "hash hits a set bit, to the power of the hashes."
         ),
     )
 
@@ -255,12 +281,18 @@ def bloom_figure(positions: Callable[[str, int, int], Iterable[int]]) -> Figure:
 def jitter_figure(ttl: float, seed: int) -> Figure:
     """Draw the database's load in an avalanche, for each amount of jitter around a TTL."""
 
+    def seconds_needed(percent: int) -> float:
+        return ttl * (1 + percent / 100) + _RELOAD_SECONDS
+
+    longest = seconds_needed(max(_JITTER_PERCENTS))
+    seconds = min(max(longest, _JITTER_SECONDS_MIN), _JITTER_SECONDS_MAX)
+
     @memoized
     def run_with(percent: int) -> overload.Outcome:
         def ttl_ms() -> int:
             return round(1000 * ttl * (1 + random.uniform(-percent, percent) / 100))
 
-        return overload.run_avalanche(_cache_aside(ttl_ms), "sim", seed, seconds=5)
+        return overload.run_avalanche(_cache_aside(ttl_ms), "sim", seed, seconds=seconds)
 
     def curve(percent: int) -> list[tuple[float, float]]:
         loads = enumerate(run_with(percent).load)
@@ -283,19 +315,28 @@ def jitter_figure(ttl: float, seed: int) -> Figure:
             else tr("above the database's capacity"),
             timeouts=tr("some reads time out") if run.failures else tr("no reads time out"),
         )
+        good: bool | None = fits and not run.failures
+        if good and seconds < seconds_needed(percent):
+            good = None
+            effect = tr(
+                "With a TTL of {ttl:g} s, this run of {seconds:g} s is too short to show whether "
+                "the database copes.",
+                ttl=ttl,
+                seconds=seconds,
+            )
         return Outcome(
             join_sentences([expiry, effect]),
             Curve(tr("no jitter"), curve(0), "gray"),
             Curve(tr("this jitter"), curve(percent)),
             Limit(tr("the database's capacity"), _CAPACITY),
             Bar(tr("longest queue"), run.longest_queue, color="amber"),
-            good=fits and not run.failures,
+            good=good,
         )
 
     return Figure(
         tr("How much jitter flattens the avalanche?"),
         draw,
-        Slider(tr("TTL jitter"), [0, 10, 20, 30, 50], start=20, unit="±{}%".format),
+        Slider(tr("TTL jitter"), _JITTER_PERCENTS, start=20, unit="±{}%".format),
         x=tr("seconds after the warm-up"),
         y=tr("queries per second"),
         unit=tr("queries"),
@@ -303,11 +344,13 @@ def jitter_figure(ttl: float, seed: int) -> Figure:
     )
 
 
-def repeat_stampede(world: WorldName, seed: int, *strategies: Function) -> None:
-    """Run a short stampede with each strategy, and print how many reads queried the database."""
+def repeat_stampede(world: WorldName, seed: int, plain: Function, single_flight: Function) -> None:
+    """Run a short stampede with both strategies, and print how many reads queried the database."""
     print_server(world)
-    for strategy in strategies:
+    queries = []
+    for strategy in (plain, single_flight):
         run = overload.run_stampede(strategy, world, seed, seconds=4)
+        queries.append(run.queries)
         print(
             tr(
                 "{name}: {queries} of {reads} reads queried the database",
@@ -316,6 +359,7 @@ def repeat_stampede(world: WorldName, seed: int, *strategies: Function) -> None:
                 reads=run.reads,
             )
         )
+    expect(queries[0] > queries[1] > 0)
 
 
 @exercise
@@ -389,6 +433,15 @@ def check_ttl(ttl_ms: Callable[[], int]) -> str:
         ),
     )
     return tr("The queue never grew beyond {queue}.", queue=trial.longest_queue)
+
+
+def _row_label(strategy: str, run: overload.Outcome) -> str:
+    return tr("{strategy} (run too short)", strategy=strategy) if run.caveat else strategy
+
+
+def _distinct(settings: Iterable[float]) -> str:
+    """Format a setting of several runs, with each value that it had."""
+    return " / ".join(dict.fromkeys(f"{each:,g}" for each in settings))
 
 
 def _cache_aside(ttl_ms: Callable[[], int]) -> Function:

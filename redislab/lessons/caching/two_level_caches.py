@@ -156,14 +156,21 @@ def load_figure(expiring: type, invalidated: type, seed: int) -> Figure:
         ttl = expired.load  # it doesn't depend on the changes, and the others do nothing without
         pubsub, tracking = (len(each.gets) / _CHANGE_SECONDS for each in results)
         published, tracked = (each.invalidations / _CHANGE_SECONDS for each in results)
+        sentence = tr(
+            "With invalidation, a process sends {gets:.1f} GETs a second, and with the TTL "
+            "{ttl:.1f}. Pub/sub delivers every change, and tracking {share:.0%} of them.",
+            gets=tracking,
+            ttl=ttl,
+            share=tracked / published if published else 0,
+        )
+        if len({key for _, key in expired.gets}) == len(expired.gets):  # no copy lived a full TTL
+            caveat = tr(
+                "This run of {seconds:.0f} s is too short to measure the load of so long a TTL.",
+                seconds=expired.seconds,
+            )
+            sentence = join_sentences([sentence, caveat])
         return Outcome(
-            tr(
-                "With invalidation, a process sends {gets:.1f} GETs a second, and with the TTL "
-                "{ttl:.1f}. Pub/sub delivers every change, and tracking {share:.0%} of them.",
-                gets=tracking,
-                ttl=ttl,
-                share=tracked / published if published else 0,
-            ),
+            sentence,
             Bar(tr("TTL: GETs"), ttl, f"{ttl:.1f}"),
             Bar(tr("pub/sub: GETs"), pubsub, f"{pubsub:.1f}"),
             Bar(tr("pub/sub: messages"), published, f"{published:.1f}", "amber"),
@@ -210,8 +217,9 @@ def failure_figure(failure: str, before: type, after: type, seed: int) -> Figure
 
 def bound_figure(expiring: type, invalidated: type, seed: int) -> Figure:
     """Compare the longest staleness of four designs, in each failure."""
+    ttl = getattr(expiring(), "ttl", None)  # the reader may have rewritten the class
     designs = {
-        tr("short TTL"): Design(expiring),
+        "TTL" if ttl is None else tr("TTL of {seconds:g} s", seconds=ttl): Design(expiring),
         **{tr(label): Design(invalidated, via) for via, label in _VIAS.items()},
         tr("tracking + heartbeat"): Design(HeartbeatCopies, "tracking"),
     }
@@ -223,8 +231,8 @@ def bound_figure(expiring: type, invalidated: type, seed: int) -> Figure:
         ]
         return Outcome(
             tr(
-                "With {failure}, the longest staleness is {staleness}. The bound holds for "
-                "{designs}.",
+                "With {failure}, the longest staleness is {staleness}. In this run, the bound "
+                "holds for {designs}.",
                 failure=tr(_NAMES[failure]),
                 staleness=max(results, key=lambda each: each.longest).staleness_text,
                 designs=join_list(bounded),
