@@ -85,11 +85,11 @@ def test_waiting_chart_takes_its_axis_and_its_description_from_the_run():
 def test_waiting_chart_says_that_a_run_is_too_short():
     with SingleLab() as lab:
         site = Site(lab, warm=False)
-        chart = on_call.waiting_chart(site.success_rates(1, step=0.5))
+        chart = on_call.waiting_chart(site.success_rates(2, step=0.5))
         with pytest.raises(ValueError, match="at most seconds"):
             site.success_rates(1, step=2)
-    assert chart.data[0].x == (0.5, 1)
-    assert chart.layout.title.text == "Too short to tell: only 1 s"
+    assert chart.data[0].x == (1.5, 2)  # before that, no request can have timed out
+    assert chart.layout.title.text == "Too short to tell: only 2 s"
 
 
 def test_restart_table_has_a_row_for_each_part():

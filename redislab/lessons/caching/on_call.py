@@ -13,6 +13,7 @@ from redislab.experiments.on_call import (
     INITIAL_TTL_SECONDS,
     KEYS,
     QUERY_SECONDS,
+    TIMEOUT_SECONDS,
     TTL_FACTORS,
     Site,
     SuccessRates,
@@ -43,6 +44,9 @@ def waiting_chart(shares: SuccessRates) -> go.Figure:
     """Plot the share of users served in each step of the wait."""
     from redislab.views.diagrams.figures import styled_figure
 
+    served = {shares.step * number: share for number, share in enumerate(shares, 1)}
+    # A request counts when it ends, so until the first timeouts, only the lucky users count.
+    served = {end: share for end, share in served.items() if end > TIMEOUT_SECONDS} or served
     # The first few keys prop the site up until they expire.
     is_too_short = shares.seconds <= INITIAL_TTL_SECONDS * max(TTL_FACTORS)
     title = (
@@ -56,7 +60,7 @@ def waiting_chart(shares: SuccessRates) -> go.Figure:
             "The share of users served in the {seconds:g} s after Redis is back. It peaks at "
             "{peak:.0%}, and ends at {last:.0%}.",
             seconds=shares.seconds,
-            peak=max(shares),
+            peak=max(served.values()),
             last=shares[-1],
         ),
         x=trc("time axis", "seconds"),
@@ -64,9 +68,9 @@ def waiting_chart(shares: SuccessRates) -> go.Figure:
         height=300,
     )
     figure.add_scatter(
-        x=[shares.step * (index + 1) for index in range(len(shares))],
-        y=[100 * share for share in shares],
-        mode="lines" if shares[1:] else "markers",
+        x=list(served),
+        y=[100 * share for share in served.values()],
+        mode="lines" if len(served) > 1 else "markers",
         fill="tozeroy",
         showlegend=False,
     )

@@ -302,7 +302,7 @@ def jitter_figure(ttl: float, seed: int) -> Figure:
         run = run_with(percent)
         fits = max(run.load) <= _CAPACITY
         expiry = (
-            tr("The 100 keys expire within {seconds:g} s.", seconds=ttl * percent / 50)
+            tr("The 100 keys expire over a span of {seconds:g} s.", seconds=ttl * percent / 50)
             if percent
             else tr("The 100 keys expire at once.")
         )
