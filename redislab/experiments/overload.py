@@ -83,10 +83,10 @@ class Outcome:
     failures: int
     problems: tuple[str, ...]
     history: History | None = field(default=None, repr=False, compare=False)
-    seconds: float = 0.0
-    rate: float = 0.0
-    missing_keys: int = 0
-    ttl_range: tuple[float, float] | None = None
+    seconds: float = field(default=0.0, repr=False)
+    rate: float = field(default=0.0, repr=False)
+    missing_keys: int = field(default=0, repr=False)
+    ttl_range: tuple[float, float] | None = field(default=None, repr=False)
     caveat: str = ""
 
     @property

@@ -102,7 +102,7 @@ def test_stampede_shows_the_size_of_each_burst_and_prints_no_history():
     assert texts(drawn(outcome), "g text") == [str(size) for size in outcome.bursts]
     assert sum(outcome.history.slow) == outcome.slow_reads
     assert sum(outcome.history.fast) == outcome.reads - outcome.slow_reads
-    assert str(outcome).endswith(f"problems={outcome.problems})")
+    assert str(outcome).endswith(f"problems={outcome.problems}, caveat='')")
     assert replace(outcome, history=None)._repr_html_() is None
 
 
