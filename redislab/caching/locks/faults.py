@@ -6,7 +6,7 @@ The durations suit a lock with a TTL of two seconds, and grow with a longer one.
 import random
 from collections.abc import Callable
 
-from redislab.caching.locks.workers import Step, Worker, Workers
+from redislab.caching.locks.workers import JOB_SECONDS, Step, Worker, Workers
 from redislab.i18n import tr, trc
 from redislab.labs.replication.lab import ReplicationLab
 
@@ -157,6 +157,14 @@ def _failover(workers: Workers, rng: random.Random) -> None:
         workers.note(replica, "cut", tr("stops receiving {master}'s writes", master=master))
 
     _between_jobs(workers, cut_replication)
+    holds = len(workers.holds)
+
+    def lengthen_next_job(worker: Worker, step: Step) -> None:
+        if step == "work" and len(workers.holds) > holds:
+            worker.job_seconds, workers.on_step = max(JOB_SECONDS), None
+
+    # If the new holder finished first, a third worker's token could fence the old one off by luck.
+    workers.on_step = lengthen_next_job
     promote_replica(workers, lab)
     run_until(workers, lambda: False, REJOIN_SECONDS)
     rejoin(lab, master, replica)

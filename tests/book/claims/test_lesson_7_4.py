@@ -2,7 +2,7 @@
 
 import pytest
 
-from redislab.caching.locks import run_trial, workers
+from redislab.caching.locks import run_trial
 from tests.caching import lock_lesson
 from tests.tiers import sweep
 
@@ -35,10 +35,7 @@ def assert_claim_holds(name, fault):
     return report
 
 
-def test_failover_repeats_a_token_from_incr_and_an_update_is_lost(monkeypatch):
-    # Real timing decides which workers get the lock. If the second had the shorter job, a third
-    # worker's token could fence the first one off by luck.
-    monkeypatch.setattr(workers, "JOB_SECONDS", (1.0, 1.0))
+def test_failover_repeats_a_token_from_incr_and_an_update_is_lost():
     first, second = assert_claim_holds("redis_tokens", "failover").overlaps[0]
     assert first.token == second.token
 
