@@ -3,6 +3,7 @@
 `book/tools/website/edition_settings.py` puts the facts about the edition into `html_context`.
 """
 
+import re
 from typing import Any
 
 from english_anchors import EnglishAnchors
@@ -42,8 +43,11 @@ def _add_texts(
     theme = get_translation("booktheme")
     labels = {str(theme(english)): ours for english, ours in context["theme_labels"].items()}
     _translate_buttons(context.get("header_buttons", []), context["theme_labels"] | labels)
-    _point_launch_buttons(context.get("header_buttons", []), context["reader_folder"])
-    if page in context["original_pages"]:
+    is_original = page in context["original_pages"]
+    _point_launch_buttons(
+        context.get("header_buttons", []), context["reader_folder"], is_original=is_original
+    )
+    if is_original:
         return
     if page in context["english_pages"]:
         context["translation_notice"] = tr("This page is only available in English.")
@@ -58,14 +62,17 @@ def _add_texts(
         )
 
 
-def _point_launch_buttons(buttons: list[dict[str, Any]], folder: str) -> None:
-    """Make Binder open the translated notebook, which `.binder/postBuild` writes there."""
+def _point_launch_buttons(buttons: list[dict[str, Any]], folder: str, *, is_original: bool) -> None:
+    """Make Binder open the translated notebook, which `.binder/postBuild` writes to this folder.
+
+    A hub only clones the repository, which has no translated notebooks, so its button says so.
+    """
     for button in buttons:
-        _point_launch_buttons(button.get("buttons", []), folder)
-        if "url" in button:
-            button["url"] = button["url"].replace(
-                "urlpath=lab/tree/", f"urlpath=lab/tree/{folder}/"
-            )
+        _point_launch_buttons(button.get("buttons", []), folder, is_original=is_original)
+        if button.get("text") == "Binder":
+            button["url"] = re.sub(r"urlpath=(lab/)?tree/", rf"\g<0>{folder}/", button["url"])
+        elif button.get("text") == "JupyterHub" and not is_original:
+            button["text"] = tr("JupyterHub (in English)")
 
 
 def _translate_buttons(buttons: list[dict[str, Any]], labels: dict[str, str]) -> None:

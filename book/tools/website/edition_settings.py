@@ -120,17 +120,23 @@ def _label_optional(contents: dict[str, Any], titles: dict[str, str]) -> None:
 
 
 def _set_repository(config: dict[str, Any], url: str | None) -> None:
-    """Fill in the repository's address, or turn off the buttons that lead there."""
+    """Fill in the repository's address, and turn off the buttons that don't work with it."""
     parts = urlsplit(url or "")
-    # The theme fails on an address of any other service.
-    has_buttons = parts.path.count("/") >= 2 and any(
-        service in parts.netloc for service in ("github", "gitlab")
+    repository = config["repository"] = (config.get("repository") or {}) | {"url": url}
+    if parts.path.count("/") >= 2 and any(each in parts.netloc for each in ("github", "gitlab")):
+        return
+    buttons = ("use_repository_button", "use_issues_button", "use_edit_page_button")
+    config["html"] |= dict.fromkeys(buttons, False)
+    launch = config.pop("launch_buttons", None) or {}
+    if not (launch.get("jupyterhub_url") and parts.netloc and parts.path.strip("/")):
+        repository["url"] = ""  # the theme fails on an address of any other service
+        return
+    # A hub clones from any service. The theme only needs the name of one that it knows.
+    config["sphinx"]["config"]["html_theme_options"]["repository_provider"] = "gitlab"
+    # Jupyter Book has a default for Binder, which only an empty address turns off.
+    config["launch_buttons"] = launch | dict.fromkeys(
+        ("binderhub_url", "colab_url", "deepnote_url"), ""
     )
-    config["repository"] = (config.get("repository") or {}) | {"url": url if has_buttons else ""}
-    if not has_buttons:
-        buttons = ("use_repository_button", "use_issues_button", "use_edit_page_button")
-        config["html"] |= dict.fromkeys(buttons, False)
-        config.pop("launch_buttons", None)
 
 
 def _read_yaml(edition: Edition, name: str) -> Any:

@@ -13,7 +13,7 @@ import yaml
 from bs4 import BeautifulSoup
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
-from book.tools.editions import Edition, translated_files, write_for_reader
+from book.tools.editions import Edition, translated_files, write_for_reader, write_project
 from book.tools.lessons import LessonError, lessons, pages
 from book.tools.website.course_notices import course_notices
 from book.tools.website.dropped import dropped_script_targets, is_dropped
@@ -211,18 +211,37 @@ def test_buttons_need_a_service_that_the_theme_knows(tmp_path, url, has_buttons)
     assert made["repository"]["url"].endswith("example.org/me/course") == has_buttons
 
 
+HUB = "https://hub.example.org"
+ON_BINDER = "https://mybinder.org/v2/gh/me/course/main?urlpath=lab/tree/{}lesson.ipynb"
+ON_HUB = (
+    f"{HUB}/hub/user-redirect/git-pull?repo=https%3A//{{}}/me/course"
+    "&urlpath=lab/tree/course/lesson.ipynb&branch=main"
+)
+
+
 @pytest.mark.integration
-def test_launch_button_opens_the_lesson_on_binder(tmp_path):
+@pytest.mark.parametrize(
+    ("service", "language", "expected"),
+    [
+        ("github.com", "en", [ON_BINDER.format(""), ON_HUB.format("github.com")]),
+        ("github.com", "zh", [ON_BINDER.format("translations/zh/"), ON_HUB.format("github.com")]),
+        ("gitee.com", "en", [ON_HUB.format("gitee.com")]),
+    ],
+    ids=["github", "translated", "gitee"],
+)
+def test_launch_buttons_open_a_notebook_that_exists_there(tmp_path, service, language, expected):
     write_book(tmp_path, {"lesson": notebook()})
     config = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))
-    config["repository"]["url"] = "https://github.com/me/course"
+    config["repository"]["url"] = f"https://{service}/me/course"
+    config["launch_buttons"]["jupyterhub_url"] = HUB
     contents = "format: jb-book\nroot: book/how-to-run\nchapters: [{file: lesson}]"
     files = {"_config.yml": yaml.safe_dump(config), "_toc.yml": contents}
     files |= {"book/how-to-run.md": "# How to Run", "book/moved.yml": "a: lesson"}
     write_files(tmp_path, {name: text.encode() for name, text in files.items()})
-    with closing(Site(tmp_path, lessons(tmp_path), {"lesson": "sim"})) as site:
+    edition = Edition(tmp_path, language)
+    if language != "en":
+        write_project(edition)
+    with closing(Site(tmp_path, lessons(edition.folder), {"lesson": "sim"}, edition)) as site:
         site.update({})
     page = BeautifulSoup((site.html / "lesson.html").read_bytes(), "html.parser")
-    assert [link["href"] for link in page.select(".dropdown-launch-buttons a")] == [
-        "https://mybinder.org/v2/gh/me/course/main?urlpath=lab/tree/lesson.ipynb"
-    ]
+    assert [link["href"] for link in page.select(".dropdown-launch-buttons a")] == expected
