@@ -113,7 +113,7 @@ function narrate(state, { events, meta }, now) {
   const role = epoch ? tr("{master} is the new master (epoch {epoch}), with {replicas}.", values) : tr("{master} is the master, with {replicas}.", values);
   const running = state.sentinels.filter((sentinel) => isUnasked(sentinel.state) || (sentinel.state === "running" && sentinel.master === state.master)).length;
   const total = state.sentinels.length;
-  const few = running < total ? trn("Only {count} of the {total} Sentinels is watching it.", "Only {count} of the {total} Sentinels are watching it.", running, { total }) : "";
+  const few = running < total ? trn("Only {count} of the {total} Sentinels is watching {master}.", "Only {count} of the {total} Sentinels are watching {master}.", running, { total, master }) : "";
   const situation = joinSentences([role, state.discovery || few]);
   const routine = state.result?.is_open ? tr("Once the lab has settled, it checks every acknowledged write.") : tr("Each Sentinel keeps pinging it, and tells clients where to find it.");
   return verdictOf(state, state.result?.tone === "bad" ? few : situation) ?? { caption: state.discovery || few ? situation : joinSentences([role, routine]) };

@@ -19,7 +19,7 @@ const show = (/** @type {any} */ changes, recording = {}, moment = {}) => draw("
 /** @type {[any, RegExp][]} */
 const STAGES = [
   [{}, /^m is the master, with 2 replicas\. Each Sentinel/],
-  [{ cuts: [["m", "r1"]], sentinels: { s3: { state: "killed" } } }, /with 1 replica\. Only 2 of the 3 Sentinels/],
+  [{ cuts: [["m", "r1"]], sentinels: { s3: { state: "killed" } } }, /with 1 replica\. Only 2 of the 3 Sentinels are watching m\./],
   [{ nodes: { r1: { link: "down" }, r2: { state: "paused" } }, sentinels: { s2: { config_epoch: 4 } } }, /new master \(epoch 4\), with 0 replicas/],
   [{ master: "" }, /^No Sentinel answers/],
   [{ nodes: DEAD }, /^m doesn't answer PING\. Each Sentinel waits/],
