@@ -62,7 +62,12 @@
   const addressesOf = (found) => [found.page, found.worker, ...partsOf(found)].map((name) => new URL(name, ALIVE).href);
   const sizeOf = (found) => partsOf(found).reduce((sum, name) => sum + found.sizes[name], 0);
 
-  window.redislabLabs = { address: ALIVE, whatThereIs, load }; // for cells.js and search.js
+  /** Return why a part of the page didn't load: the given reason, unless no reload can help (folder-notice.js). */
+  function whyNotLoaded(reason = tr("This page could not load its scripts. Check your connection and reload it. If you built this website yourself, the build has to finish with its labs first.")) {
+    return location.protocol === "file:" ? tr("This needs a web server. The note at the top of the page says how to start one.") : reason;
+  }
+
+  window.redislabLabs = { address: ALIVE, whatThereIs, load, whyNotLoaded }; // for cells.js, search.js and the scripts in pages
 
   // A lab that has run once also runs offline, even if its page was loaded before the service worker existed.
   async function storeForOffline(found) {

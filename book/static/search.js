@@ -145,7 +145,7 @@
       const search = await (loading ??= load()).catch(() => null);
       if (!search) loading = undefined; // so that the next query tries again
       if (query !== latest) return undefined;
-      if (!search) return show(tr("The search couldn't be loaded. Check your connection, and reload the page."));
+      if (!search) return show(site.redislabLabs.whyNotLoaded(tr("The search couldn't be loaded. Check your connection, and reload the page.")));
       const answer = search(query);
       return show(describe(answer), answer.results);
     }

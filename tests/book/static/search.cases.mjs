@@ -107,7 +107,7 @@ async function open({ path = "search.html", entries = ENTRIES, engine, stored } 
     path, stored, modules: (address) => (address.endsWith("engine.mjs") ? engine : address.endsWith("plain.js") ? plain : run("search-errors.js")),
     globals: {
       fetch, CSS: { highlights: new Map() }, Highlight: Set, StaticRange: Object,
-      redislabLabs: { address: SITE, whatThereIs: async () => engine && { "search-engine": "engine.mjs" } },
+      redislabLabs: { address: SITE, whatThereIs: async () => engine && { "search-engine": "engine.mjs" }, whyNotLoaded: String },
     },
   });
   await load("search.js");
