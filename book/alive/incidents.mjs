@@ -2,12 +2,15 @@
 // book/tools/generated/incidents.py writes its list.
 
 import { carryOnSwitch, forgetStoredRun, storedRun, storeRun } from "./carry.mjs";
+import { GameSaver } from "./game-saver.mjs";
 import { openRun } from "./run.mjs";
 
-const { tr } = window.redislabI18n;
+const { tr, trn } = window.redislabI18n;
 const storage = window.redislabStorage;
+const games = window.redislabGames;
 const SEEDS = 10_000; // as in views/lessons/incident.py
-const DISCARD = `${tr("This ends your current game.")}\n\n${tr("To keep it, cancel and press Copy link first.")}`;
+const COMMAND_LENGTH_MAX = 30; // in the description of a saved game, where it has to fit a phone
+const DISCARD = tr("The latest commands of this game can't be saved. Leave it anyway?");
 const RESOLVED = "resolved";
 /** @type {Record<string, string>} */
 const MARKS = { [RESOLVED]: tr("✓ resolved"), "resolved at a cost": tr("✓ at a cost") };
@@ -33,8 +36,25 @@ function saveWin(name, outcome) {
   });
 }
 
-/** The key of the link to this tab's last game of an incident. @param {string} name */
-const gameKey = (name) => storage.GAME_PREFIX + name;
+/** Return the saved games of an incident, with their names. @param {string} incident */
+const savedGames = (incident) => [...games.all()].filter(([, game]) => game.incident === incident);
+
+/** Return what tells a game from the others of its incident. @param {SavedGame} game */
+function describe({ seed, commands }) {
+  const line = commands.at(-1)?.line ?? "";
+  const last = line.length > COMMAND_LENGTH_MAX ? `${line.slice(0, COMMAND_LENGTH_MAX)}…` : line;
+  return trn("Seed {seed}, with {count} command: “{last}”", "Seed {seed}, with {count} commands, up to “{last}”", commands.length, { seed, last });
+}
+
+/** @type {(textContent: string, onclick: () => void, className?: string) => HTMLElement} */
+const button = (textContent, onclick, className = "lab-button") => Object.assign(document.createElement("button"), { type: "button", textContent, className, onclick });
+
+/** @param {HTMLElement[]} buttons */
+function offerRow(...buttons) {
+  const row = Object.assign(document.createElement("div"), { className: "incident-offer" });
+  row.append(...buttons);
+  return row;
+}
 
 /** @type {(name: string) => import("./run.mjs").Run} */
 function newGame(name) {
@@ -72,42 +92,73 @@ export function start(page) {
   let chosen = "";
   let close = () => {};
   let isOn = false; // whether the current game has not ended
-  let isUsed = false; // whether the reader has touched it
-  let isStored = false; // whether storage.js has it, which asks before leaving if it isn't saved
+  /** @type {GameSaver | null} */
+  let saver = null;
+  let isLeaving = false; // whether the reader has agreed to leave the page without the game
+  /** @type {HTMLElement[]} */
+  let offer = [];
+  let offered = "";
   let requests = 0;
   let queue = Promise.resolve();
 
   function showList() {
     const wins = parseWins(storage.get(WINS_KEY));
+    const begun = new Set([...games.all().values()].map(({ incident }) => incident));
     for (const [name, link] of links) {
       link.ariaCurrent = name === chosen ? "true" : null;
-      /** @type {Element} */ (link.lastElementChild).textContent = Object.hasOwn(MARKS, wins[name]) ? MARKS[wins[name]] : "";
+      const unsolved = begun.has(name) ? tr("◐ begun") : "";
+      /** @type {Element} */ (link.lastElementChild).textContent = Object.hasOwn(MARKS, wins[name]) ? MARKS[wins[name]] : unsolved;
     }
   }
 
   function closeGame() {
+    saver?.stop();
+    saver = null;
     close();
     close = () => {};
-    isOn = isUsed = isStored = false;
+    isOn = false;
   }
 
-  const offer = Object.assign(document.createElement("div"), { className: "incident-offer" });
-  placeholder.append(offer);
-
-  /** Leave the current game for an incident, and ask first if that has a saved game. @param {string} name */
+  /** Leave the current game for an incident, and offer its saved games if it has any. @param {string} name */
   function choose(name) {
-    if (page.dataset.state === "running") storage.remove(gameKey(chosen));
-    const [carried, link] = [storedRun(), storage.get(gameKey(name))];
-    if (carried || !link) return play(name, carried);
+    const carried = storedRun();
+    if (carried || !savedGames(name).length) return play(name, carried);
     select(name, "offer");
-    say(tr("You can resume your last game of this incident."));
-    /** @type {(textContent: string, className: string, onclick: () => void) => HTMLElement} */
-    const button = (textContent, className, onclick) => Object.assign(document.createElement("button"), { type: "button", textContent, className, onclick });
-    offer.replaceChildren(
-      button(tr("Resume the game"), "lab-button lab-button-primary", () => play(name, { link })),
-      button(tr("Start a new game"), "lab-button", () => play(name, null)),
-    );
+    showOffer();
     placeholder.scrollIntoView({ block: "nearest", behavior: "instant" });
+  }
+
+  /** Another tab may save every second, so the buttons stay, with their focus, for as long as they are right. */
+  function showOffer() {
+    const saved = savedGames(chosen).map(([name, each]) => [name, describe(each)]);
+    if (page.dataset.state !== "offer" || JSON.stringify(saved) === offered) return;
+    removeOffer();
+    offered = JSON.stringify(saved);
+    if (saved.length) say(trn("You have {count} saved game of this incident.", "You have {count} saved games of this incident.", saved.length));
+    else say(tr("You have no saved game of this incident."));
+    const startNew = button(tr("Start a new game"), () => play(chosen, null));
+    offer = saved.flatMap(([name, description]) => {
+      const row = offerRow(
+        button(tr("Resume the game"), () => play(chosen, games.all().get(name) ?? null), "lab-button lab-button-primary"),
+        button(tr("Discard"), () => discard(name)),
+      );
+      row.setAttribute("role", "group");
+      row.setAttribute("aria-label", description);
+      return [Object.assign(document.createElement("p"), { textContent: description }), row];
+    }).concat(offerRow(startNew));
+    placeholder.append(...offer);
+  }
+
+  function removeOffer() {
+    for (const element of offer.splice(0)) element.remove();
+    offered = "";
+  }
+
+  /** @param {string} name Of a saved game. */
+  function discard(name) {
+    if (!confirm(tr("Delete this game?"))) return;
+    games.remove(name);
+    placeholder.querySelector("button")?.focus();
   }
 
   /** @type {(name: string, state: "offer" | "loading") => void} */
@@ -116,8 +167,15 @@ export function start(page) {
     requests += 1;
     closeGame();
     showList();
-    offer.replaceChildren();
+    removeOffer();
     page.dataset.state = state;
+  }
+
+  /** The open game goes with its saved one, or its next second would bring that back. */
+  function onRemoved() {
+    forgetStoredRun();
+    select(chosen, "offer");
+    showOffer();
   }
 
   /**
@@ -128,37 +186,42 @@ export function start(page) {
   function play(name, earlier) {
     select(name, "loading");
     const request = requests;
-    const save = (/** @type {string | undefined} */ link) => {
-      isStored = link !== undefined;
-      if (link) storage.set(gameKey(name), link);
-    };
+    saver = new GameSaver({ onRemoved });
+    const { save } = saver;
+    if (earlier) save(earlier.link);
     /** @type {typeof say} */
     const report = (text, share) => { if (request === requests) say(text, share); };
     queue = queue.then(async () => {
       if (request !== requests) return;
       try {
-        close = await openRun(placeholder, earlier ?? newGame(name), { say: report, save, replaying: tr("Setting up the incident …") });
+        close = await openRun(placeholder, earlier ? { link: earlier.link } : newGame(name), { say: report, save, replaying: tr("Setting up the incident …") });
       } catch (failure) {
         report(/** @type {Error} */ (failure).message);
         if (request === requests) page.dataset.state = "idle";
         return;
       }
-      if (request !== requests) return closeGame();
+      if (request !== requests) {
+        close();
+        close = () => {};
+        return;
+      }
       isOn = !game.querySelector(".rl-incident-debrief:not([hidden]) *");
-      isUsed = Boolean(earlier);
       forgetStoredRun();
       page.dataset.state = "running";
       game.scrollIntoView({ block: "start", behavior: "instant" });
     });
   }
 
-  const mayDiscard = () => !(isOn && isUsed) || confirm(DISCARD);
+  // storage.js asks about a game that the browser has refused.
+  const hasGameToLose = () => isOn && Boolean(saver?.isBehind);
+  const mayDiscard = () => !hasGameToLose() || confirm(DISCARD);
 
   function followAddress() {
     const name = location.hash.slice(1);
-    if (!links.has(name) || name === chosen) return; // a fragment can also name a heading
-    if (mayDiscard()) choose(name);
-    else history.replaceState(null, "", `#${chosen}`);
+    if (name === chosen) return;
+    // A fragment can also name a heading. The browser has scrolled there, and the address goes on naming the game.
+    if (links.has(name) && mayDiscard()) choose(name);
+    else if (chosen) history.replaceState(null, "", `#${chosen}`);
   }
 
   for (const [name, link] of links) {
@@ -171,23 +234,18 @@ export function start(page) {
       choose(name);
     });
   }
-  carryOnSwitch(game, storeRun, () => { isUsed = false; });
+  carryOnSwitch(game, storeRun, () => { isLeaving = true; });
   addEventListener("click", (event) => {
     if (!leavesPage(event)) return;
-    if (isStored || mayDiscard()) {
-      isUsed = false; // or the browser would ask again
-      return;
-    }
+    isLeaving = mayDiscard(); // or the browser would ask again
+    if (isLeaving) return;
     event.preventDefault();
     event.stopPropagation();
   }, { capture: true });
-  // Closing the tab ends even a saved game, and a page can't tell that from Reload or Back.
   addEventListener("beforeunload", (event) => {
-    if (isOn && isUsed) event.preventDefault();
+    if (hasGameToLose() && !isLeaving) event.preventDefault();
+    isLeaving = false;
   });
-  for (const type of ["pointerdown", "keydown"]) {
-    game.addEventListener(type, () => { isUsed ||= page.dataset.state === "running"; }, { capture: true });
-  }
   game.addEventListener("redislab:incident", (event) => {
     const { name, phase, outcome } = /** @type {CustomEvent} */ (event).detail;
     isOn = phase !== "over";
@@ -195,8 +253,20 @@ export function start(page) {
     showList();
   });
   find(".incident-list").addEventListener("pointerover", () => preparePython().catch(() => {}), { once: true });
-  addEventListener("hashchange", followAddress);
-  addEventListener("storage", showList);
+  document.addEventListener("redislab:saving", () => {
+    showList();
+    showOffer();
+  });
+  document.addEventListener("redislab:loaded", (event) => {
+    const changed = /** @type {CustomEvent<string[]>} */ (event).detail;
+    if (!hasGameToLose() && savedGames(chosen).some(([name]) => changed.includes(games.PREFIX + name))) {
+      forgetStoredRun();
+      choose(chosen);
+    }
+  });
   showList();
-  followAddress();
+  games.ready.then(() => {
+    addEventListener("hashchange", followAddress);
+    followAddress();
+  });
 }

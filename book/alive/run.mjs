@@ -6,6 +6,7 @@
 //   const close = await openRun(element, { kind: "sentinel", scenario, time: null }, { say });
 
 import { carryOnSwitch } from "./carry.mjs";
+import { GameSaver } from "./game-saver.mjs";
 
 /** How long a replay may take for one second of lab time. Its total has no such limit, since computers differ. */
 export const STALL_SECONDS_MAX = 90;
@@ -14,6 +15,7 @@ const { tr, joinSentences } = window.redislabI18n;
 const STOPPED = tr("You stopped it. Reload the page to try again.");
 const DISCARD = `${tr("This ends your current game.")}\n\n${tr("To keep it, cancel and press Copy link first.")}`;
 const SAVE_MS = 1000;
+const LINK_PLACE = "\0";
 
 let opened = 0;
 
@@ -29,7 +31,8 @@ let opened = 0;
  * @property {string} [replaying] What to show during the replay, instead of how far it is.
  * @property {number} [secondsMax] After this time without progress, Python is ended, with all labs of the page.
  * @property {AbortSignal} [signal] Ends Python in the same way, while the run is not open yet.
- * @property {(fragment?: string) => void} [save] Is called every second with a link to the run, if it can have one.
+ * @property {(fragment?: string) => void} [save] For the game of an incident. Is called after each command, and
+ *   every second, with a link to the game, if it can have one.
  */
 
 /**
@@ -54,6 +57,8 @@ export async function openRun(element, run, { say = () => {}, replaying, seconds
   };
   let timer = 0;
   let onAbort = () => {};
+  let isIncident = false;
+  let saveNow = () => {};
   say(tr("Starting the lab …"));
   worker.addEventListener("message", onDownload);
   try {
@@ -78,15 +83,19 @@ export async function openRun(element, run, { say = () => {}, replaying, seconds
         } else if (news.message.type === "open") {
           clearTimeout(timer);
           signal?.removeEventListener("abort", onAbort);
-          labs.show(element, view, news.message).then(resolve, reject);
+          isIncident = news.message.recording.kind === "incident";
+          // The request for the link has to follow the command, which page.mjs is about to send.
+          const onCommand = (/** @type {{type: string}} */ { type }) => { if (type !== "step") queueMicrotask(saveNow); };
+          labs.show(element, view, news.message, onCommand).then(resolve, reject);
         }
       });
     });
     const close = await shown;
-    if (!save) return close;
-    const stopSaving = keepSaving(labs, view, save);
+    if (!save || !isIncident) return close;
+    const saving = keepSaving(labs, view, save);
+    saveNow = saving.now;
     return () => {
-      stopSaving();
+      saving.stop();
       close();
     };
   } finally {
@@ -98,7 +107,7 @@ export async function openRun(element, run, { say = () => {}, replaying, seconds
 
 /**
  * Ask Python for a view's link again and again, because it can't answer once the page is unloading.
- * @type {(labs: any, view: string, save: (fragment?: string) => void) => () => void}
+ * @type {(labs: any, view: string, save: (fragment?: string) => void) => {now: () => void, stop: () => void}}
  */
 function keepSaving(labs, view, save) {
   let timer = 0;
@@ -110,9 +119,12 @@ function keepSaving(labs, view, save) {
     if (type === "link") timer = setTimeout(ask, SAVE_MS);
   });
   ask();
-  return () => {
-    isStopped = true;
-    clearTimeout(timer);
+  return {
+    now: ask,
+    stop() {
+      isStopped = true;
+      clearTimeout(timer);
+    },
   };
 }
 
@@ -120,6 +132,15 @@ function keepSaving(labs, view, save) {
 function currentLink() {
   const fragment = location.hash.slice(1);
   return fragment && !document.getElementById(fragment) ? fragment : "";
+}
+
+/** Return a paragraph that says where the reader finds the game that they have played on this page. */
+function savedGameNote() {
+  const note = Object.assign(document.createElement("p"), { className: "lab-note" });
+  const link = Object.assign(document.createElement("a"), { href: "incidents.html", target: "_blank", textContent: tr("Incidents") });
+  const [before, after] = tr("Your game is saved. You can resume it on the {incidents} page.", { incidents: LINK_PLACE }).split(LINK_PLACE);
+  note.append(before, link, after);
+  return note;
 }
 
 /**
@@ -147,7 +168,31 @@ export function start(place) {
   let shownLink = "";
   let close = () => {};
   let isUsed = false; // whether the reader has touched the run, so that the address no longer has all of it
-  const hasGameToLose = () => isUsed && place.querySelector("[data-game-on]") !== null;
+  /** @type {GameSaver | null} Set once an incident's game has a link. No other run is saved. */
+  let saver = null;
+  const note = savedGameNote();
+  const hasGameToLose = () => isUsed && (!saver || saver.isBehind) && place.querySelector("[data-game-on]") !== null;
+
+  /** @param {string} [link] */
+  function save(link) {
+    // A course may have dropped the only page that resumes games.
+    if (/** @type {{dropped?: string[]}} */ (window.redislabEdition).dropped?.includes("book/incidents")) return;
+    saver ??= new GameSaver({ isShared: true, onSaved, onRemoved });
+    saver.save(link);
+    if (saver.isBehind) note.remove();
+  }
+
+  function onSaved() {
+    if (window.redislabStorage.problem()) note.remove();
+    else if (!note.isConnected) place.append(note);
+  }
+
+  /** The link stays in the address, so its game opens again, without the reader's commands. */
+  function onRemoved() {
+    shownLink = "";
+    isUsed = false;
+    turn = turn.then(showCurrentLink);
+  }
 
   async function showCurrentLink() {
     const link = currentLink();
@@ -157,6 +202,9 @@ export function start(place) {
       return;
     }
     isUsed = false;
+    saver?.stop();
+    saver = null;
+    note.remove();
     close();
     close = () => {};
     shownLink = link;
@@ -165,7 +213,7 @@ export function start(place) {
     scrollTo({ top: 0, behavior: "instant" });
     stopper = new AbortController();
     try {
-      close = await openRun(box, { link }, { say, signal: stopper.signal });
+      close = await openRun(box, { link }, { say, save, signal: stopper.signal });
       place.dataset.state = "open";
     } catch (failure) {
       status.textContent = joinSentences([tr("This link can't be opened."), /** @type {Error} */ (failure).message]);
@@ -183,6 +231,8 @@ export function start(place) {
   // One at a time, so that a slow link can't replace a later one.
   let turn = showCurrentLink();
   addEventListener("hashchange", () => {
+    // The browser has scrolled to a heading. The address is the only place that has the run.
+    if (shownLink && !currentLink()) history.replaceState(null, "", `#${shownLink}`);
     if (place.dataset.state === "loading" && currentLink() && currentLink() !== shownLink) {
       shownLink = ""; // so that it can be opened again
       stopper.abort();

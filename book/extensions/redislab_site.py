@@ -55,7 +55,8 @@ def setup(app: Sphinx) -> dict[str, bool]:
 
 def order_scripts(_app: Sphinx, config: Config) -> None:
     """Load what `progress.js` needs first. Jupyter Book lists scripts in no particular order."""
-    config.html_js_files.sort(key=lambda name: name not in {"moves.js", "storage.js"})
+    ranks = {"storage.js": 0, "moves.js": 1, "saved-games.js": 1}
+    config.html_js_files.sort(key=lambda name: ranks.get(name, len(ranks)))
 
 
 def add_titles(app: Sphinx, _page: str, _name: str, context: dict[str, Any], _tree: Any) -> None:

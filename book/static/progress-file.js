@@ -6,7 +6,7 @@
   const { tr } = window.redislabI18n;
   const storage = window.redislabStorage;
   const KIND = "redislab progress";
-  const FORMAT = 2; // format 1 has no games
+  const FORMAT = 3; // format 1 has no games, and format 2 has one for each incident
   const MEGABYTES_MAX = 20; // several times what a browser stores for a site
   const WINS = "incidents-won"; // stored like a page (incidents.mjs)
 
@@ -29,7 +29,7 @@
    * @property {Record<string, Page>} pages
    * @property {Record<string, string>} incidents The best outcome of each.
    * @property {Record<string, Sheet>} sheets
-   * @property {Record<string, string>} games The link to the last game of each incident.
+   * @property {Record<string, SavedGame>} games A file has only the list of their links.
    */
 
   /**
@@ -37,6 +37,7 @@
    * @property {string[]} lessons The pages on which a version of some code has gone to the end.
    * @property {string[]} sheets The names that one more saved sheet has now.
    * @property {boolean} hasOtherPredictions Whether any of the file's predictions gave way to this browser's.
+   * @property {boolean} hasOtherGames Whether any of the file's games now stands beside one of this browser's.
    */
 
   /** @typedef {{pages: string, sheets: string, games: string}} Prefixes How this site's storage keys begin. */
@@ -78,11 +79,11 @@
     savedAt: isTime,
   });
   const isProgress = shape({
-    format: (value) => value === 1 || value === FORMAT,
+    format: (value) => [1, 2, FORMAT].includes(value),
     pages: (value) => recordOf(isPage)(value) && !Object.hasOwn(value, WINS),
     incidents: recordOf(isText),
     sheets: recordOf(isSheet),
-    games: (value) => value === undefined || recordOf(isText)(value),
+    games: (value) => value === undefined || recordOf(isText)(value) || listOf(isText)(value),
   });
 
   /** Return parsed JSON, or undefined. @param {string} text */
@@ -95,8 +96,10 @@
   }
 
   /** @param {Progress} progress */
-  const fileText = (progress) =>
-    `${JSON.stringify({ kind: KIND, format: FORMAT, ...progress }, null, 1)}\n`;
+  function fileText(progress) {
+    const games = Object.values(progress.games).map(({ link }) => link);
+    return `${JSON.stringify({ kind: KIND, format: FORMAT, ...progress, games }, null, 1)}\n`;
+  }
 
   /**
    * Read a saved file. Throws a LoadError.
@@ -132,10 +135,13 @@
     if (Number.isInteger(parsed?.format) && parsed.format > FORMAT) {
       throw new LoadError(tr("{file} was saved by a newer version of this book.", values));
     }
-    if (!isProgress(parsed)) {
+    const games = isProgress(parsed)
+      ? await Promise.all(Object.values(parsed.games ?? []).map(window.redislabGames.fromLink))
+      : null;
+    if (!games || games.includes(null)) {
       throw new LoadError(tr("{file} is damaged or incomplete. Save it again.", values));
     }
-    return { games: {}, ...parsed };
+    return { ...parsed, games: { ...games } };
   }
 
   // ---- merging ---------------------------------------------------------------------------------
@@ -226,7 +232,7 @@
       other === "resolved" ? other : one,
     ),
     sheets: mergeSheets(ours.sheets, theirs.sheets),
-    games: { ...theirs.games, ...ours.games },
+    games: window.redislabGames.merge(ours.games, theirs.games),
   });
 
   /**
@@ -252,10 +258,14 @@
       .filter(([key]) => !Object.hasOwn(ours.sheets, key))
       .map(([, { name }]) => name);
     const known = new Set(Object.values(ours.sheets).map(({ name }) => name));
+    const played = new Set(Object.values(ours.games).map(({ incident }) => incident));
     return {
       lessons: shared.filter(hasMovedCode),
       sheets: [...new Set(added)].filter((name) => known.has(name)),
       hasOtherPredictions: shared.some(hasOtherAnswer),
+      hasOtherGames: Object.entries(merged.games).some(
+        ([name, { incident }]) => !Object.hasOwn(ours.games, name) && played.has(incident),
+      ),
     };
   }
 
@@ -267,9 +277,9 @@
    * @returns {Progress}
    */
   function fromStorage(prefixes) {
-    /** @type {(prefix: string, read?: (text: string) => any) => [string, any][]} */
-    const under = (prefix, read = parse) =>
-      storage.keys(prefix).map((key) => [key.slice(prefix.length), read(storage.get(key) ?? "")]);
+    /** @type {(prefix: string) => [string, any][]} */
+    const under = (prefix) =>
+      storage.keys(prefix).map((key) => [key.slice(prefix.length), parse(storage.get(key) ?? "")]);
     // Earlier releases stored fewer fields.
     const { empty } = /** @type {any} */ (window).redislabProgress;
     const pages = under(prefixes.pages)
@@ -280,20 +290,20 @@
       pages: Object.fromEntries(pages.filter(([, page]) => isPage(page))),
       incidents: recordOf(isText)(wins) ? wins : {},
       sheets: Object.fromEntries(under(prefixes.sheets).filter(([, sheet]) => isSheet(sheet))),
-      games: Object.fromEntries(under(prefixes.games, String)),
+      games: Object.fromEntries(window.redislabGames.all()),
     };
   }
 
   /** @type {(progress: Progress, prefixes: Prefixes) => Map<string, string>} */
   function toStorage({ pages, incidents, sheets, games }, prefixes) {
-    /** @type {(prefix: string, values: object, write?: (value: any) => string) => [string, string][]} */
-    const under = (prefix, values, write = JSON.stringify) =>
-      Object.entries(values).map(([name, value]) => [prefix + name, write(value)]);
+    /** @type {(prefix: string, values: object) => [string, string][]} */
+    const under = (prefix, values) =>
+      Object.entries(values).map(([name, value]) => [prefix + name, JSON.stringify(value)]);
     const wins = Object.keys(incidents).length ? { [WINS]: incidents } : {};
     return new Map([
       ...under(prefixes.pages, { ...pages, ...wins }),
       ...under(prefixes.sheets, sheets),
-      ...under(prefixes.games, games, String),
+      ...under(prefixes.games, games),
     ]);
   }
 

@@ -218,16 +218,16 @@
 
   // A sheet may be homework that hasn't been handed in, so it gets a question of its own.
   function startBookOver() {
-    if (!window.confirm(tr("Remove your predictions, code and marks from all lessons, reviews and incidents?"))) return;
+    if (!window.confirm(tr("Remove your predictions, code, games and marks from all lessons, reviews and incidents?"))) return;
     const count = storage.keys(SHEET_PREFIX).length;
     const withSheets = count > 0
       && window.confirm(tr("Also remove the exercise sheets in this browser ({count}), with their answers? Cancel keeps them.", { count }));
-    forget([...storage.keys(PREFIX), ...(withSheets ? storage.keys(SHEET_PREFIX) : [])]);
+    forget([...storage.keys(PREFIX), ...storage.keys(window.redislabGames.PREFIX), ...(withSheets ? storage.keys(SHEET_PREFIX) : [])]);
   }
 
   // ---- the file (progress-file.js) -----------------------------------------------------------
 
-  const PREFIXES = { pages: PREFIX, sheets: SHEET_PREFIX, games: storage.GAME_PREFIX };
+  const PREFIXES = { pages: PREFIX, sheets: SHEET_PREFIX, games: window.redislabGames.PREFIX };
   const outcome = document.createElement("p");
   outcome.setAttribute("role", "status");
 
@@ -240,13 +240,14 @@
     setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
   }
 
-  /** @param {{lessons: string[], sheets: string[], hasOtherPredictions: boolean}} conflicts */
-  function describeConflicts({ lessons, sheets, hasOtherPredictions }) {
+  /** @param {{lessons: string[], sheets: string[], hasOtherPredictions: boolean, hasOtherGames: boolean}} conflicts */
+  function describeConflicts({ lessons, sheets, hasOtherPredictions, hasOtherGames }) {
     const titleOf = (/** @type {string} */ name) => lessonLinks().find((one) => one.name === name)?.link.firstChild.textContent.trim() ?? name;
     return [
       ...lessons.map((name) => tr("“{lesson}” had two versions of your code. One is in its cell, and the other is at the end of the lesson, under “Other versions of your code”.", { lesson: titleOf(name) })),
       ...sheets.map((sheet) => tr("You already had a sheet named {sheet}, so both are now among your saved sheets.", { sheet })),
       ...(hasOtherPredictions ? [tr("Where the file has a different prediction, the one in this browser stays.")] : []),
+      ...(hasOtherGames ? [tr("Where the file has a different game of an incident, you can now resume either one.")] : []),
     ];
   }
 
@@ -258,6 +259,7 @@
       moveWork();
       // A browser sends this event only to the other tabs.
       for (const key of changed) window.dispatchEvent(new StorageEvent("storage", { key, newValue: storage.get(key) }));
+      document.dispatchEvent(new CustomEvent("redislab:loaded", { detail: changed })); // for incidents.mjs
       const result = changed.length ? tr("The work in {file} was added to yours.", { file: file.name })
         : tr("{file} has nothing to add.", { file: file.name });
       outcome.textContent = joinSentences([result, ...describeConflicts(conflicts)]);

@@ -4,8 +4,6 @@
 // change. Until then, leaving the page asks first, and unsaved-notice.js tells the reader.
 
 {
-  const GAME_PREFIX = "redislab-incident ";
-
   /** @typedef {(text: string | null) => string} Change Returns an entry's new text. */
 
   /**
@@ -20,16 +18,10 @@
   const unsaved = new Map();
   let hasSaved = false;
 
-  /**
-   * A game belongs to its tab, so that two tabs can't overwrite each other's. Throws if storage is blocked.
-   * @param {string} key
-   */
-  const areaOf = (key) => (key.startsWith(GAME_PREFIX) ? sessionStorage : localStorage);
-
   /** @param {string} key */
   function stored(key) {
     try {
-      return areaOf(key).getItem(key);
+      return localStorage.getItem(key);
     } catch {
       return null; // storage is blocked
     }
@@ -37,8 +29,8 @@
 
   /** @type {(key: string, text: string | null) => void} Throws if the browser refuses. */
   function write(key, text) {
-    if (text === null) areaOf(key).removeItem(key);
-    else areaOf(key).setItem(key, text);
+    if (text === null) localStorage.removeItem(key);
+    else localStorage.setItem(key, text);
   }
 
   /** Return a key for another version of an entry. @param {string} key */
@@ -70,7 +62,7 @@
     avoidOverwrites();
     const found = new Set(unsaved.keys());
     try {
-      for (const key of Object.keys(areaOf(prefix))) found.add(key);
+      for (const key of Object.keys(localStorage)) found.add(key);
     } catch {
       // Storage is blocked, so all work is in memory.
     }
@@ -152,7 +144,6 @@
   });
 
   window.redislabStorage = {
-    GAME_PREFIX,
     get,
     keys,
     freeKey,

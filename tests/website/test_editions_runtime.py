@@ -285,11 +285,11 @@ def test_switch_takes_the_wins_an_incident_and_its_debrief_along(reader):
     switch_and_wait_for(reader, "nobody")
     reader.wait(running)
     assert f"Seed {seed}." in find(".rl-stage").text
-    assert not reader.run(may_unload)
+    assert reader.run(may_unload)
     find(".rl-cli input").send_keys("give up\n")
     switch_and_wait_for(reader, zh("Ways out"))
     reader.wait(running)
-    assert reader.run(may_unload)
+    assert reader.run("return redislabGames.all().size") == 1
     assert reader.browser_errors() == []
 
     reader.run("Storage.prototype.setItem = () => { throw new DOMException('full'); }")

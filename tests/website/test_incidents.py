@@ -4,6 +4,7 @@ import pytest
 
 from redislab.incidents import incidents
 from tests.tiers import sweep
+from tests.waiting import until
 
 pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.usefixtures("labs")]
 
@@ -35,7 +36,7 @@ def enter(reader, line):
 def test_play_an_incident_to_its_debrief(reader):
     reader.open("book/incidents.html#readonly", PHONE)
     wait_for_game(reader, "readonly")
-    check_game_in_progress_is_not_discarded_without_asking(reader)
+    check_game_is_saved_like_other_work(reader)
     wait_for_text(reader, ".rl-incident-clock", "20:00left, paused")
     click(reader, '[aria-label="log of shop"]')
     wait_for_text(reader, ".rl-transcript", "ReadOnlyError")
@@ -67,36 +68,43 @@ def test_play_an_incident_to_its_debrief(reader):
     wait_for_text(reader, '[data-incident="readonly"]', "✓ resolved")
 
 
-def check_game_in_progress_is_not_discarded_without_asking(reader):
-    may_unload = "return dispatchEvent(new Event('beforeunload', {cancelable: true}))"
-    assert reader.run(may_unload)
-    enter(reader, "status")
-    assert not reader.run(may_unload)
-    check_game_can_be_resumed_after_leaving_the_page(reader)
-    click(reader, '[data-incident="readonly"]')
-    assert "ends your current game" in reader.browser.switch_to.alert.text
-    reader.browser.switch_to.alert.dismiss()
-    wait_for_text(reader, ".rl-transcript", "status")
-    click(reader, '[data-incident="readonly"]')
-    reader.browser.switch_to.alert.accept()
-    wait_for_game(reader, "readonly")
-    assert reader.run("return document.querySelector('.rl-transcript').textContent") == ""
-    assert reader.run(may_unload)
-
-
-def check_game_can_be_resumed_after_leaving_the_page(reader):
+def check_game_is_saved_like_other_work(reader):
+    """Play, resume in another tab, and start the book over, which leaves a new game open."""
+    browser = reader.browser
     briefing = "return document.querySelector('.rl-incident-briefing').textContent"
-    with_seed = reader.run(briefing)
-    reader.run("sessionStorage.clear()")
-    reader.wait("return sessionStorage.getItem('redislab-incident readonly')")
-    click(reader, "a.right-next")
-    reader.wait("return !document.querySelector('#incident-page')")
-    reader.browser.back()
+    saved = "return [...redislabGames.all().values()].map(({commands}) => commands.length)"
+    with_seed, address, first_tab = (
+        reader.run(briefing),
+        browser.current_url,
+        browser.current_window_handle,
+    )
+    assert reader.run(saved) == []
+    enter(reader, "status")
+    until(lambda: reader.run(saved) == [1], "the game is saved")
+    assert reader.run("return dispatchEvent(new Event('beforeunload', {cancelable: true}))")
+
+    browser.switch_to.new_window("tab")
+    browser.get(address)
     wait_for_text(reader, ".incident-offer", "Resume the game")
     click(reader, ".incident-offer button")
     wait_for_game(reader, "readonly")
     wait_for_text(reader, ".rl-transcript", "status")
     assert reader.run(briefing) == with_seed
+    enter(reader, "hint")
+    until(lambda: reader.run(saved) == [2], "the game that goes on has replaced the earlier one")
+    reader.run(
+        "window.confirm = () => true;"
+        "document.querySelector('.lab-progress button:last-of-type').click()"
+    )
+    until(lambda: reader.run(saved) == [], "the book has started over")
+    browser.close()
+
+    browser.switch_to.window(first_tab)
+    wait_for_text(reader, ".incident-status", "no saved game")
+    click(reader, ".incident-offer button")
+    wait_for_game(reader, "readonly")
+    assert reader.run("return document.querySelector('.rl-transcript').textContent") == ""
+    assert reader.run(saved) == []
 
 
 @pytest.mark.exhaustive

@@ -38,6 +38,7 @@ def dropped_script_targets(root: Path) -> list[str]:
     """
     targets = {
         "book/how-to-run",
+        "book/incidents",
         "book/run",
         *(incident.lesson for incident in incidents().values() if incident.lesson),
         *(f"notebooks/{name}" for name in PRODUCTION_RULES.sheet["lessons"].values()),

@@ -7,7 +7,7 @@ import { runInThisContext } from "node:vm";
 import { openPage } from "../../dom.mjs";
 import { fresh, settle, web } from "./modules.mjs";
 
-const STORAGE = new URL("../../../book/static/storage.js", import.meta.url);
+const SCRIPTS = ["storage.js", "saved-games.js"].map((name) => new URL(`../../../book/static/${name}`, import.meta.url));
 const EDITION = new URL("edition/", import.meta.url);
 export const { stage } = await import(new URL("_static/redislab/redislab-view.js", EDITION).href);
 await import(new URL("../../../redislab/views/static/i18n.js", import.meta.url).href);
@@ -48,6 +48,8 @@ class Worker {
 
 /** @type {ReturnType<typeof openPage> | undefined} */
 let page;
+/** @type {Promise<unknown> | undefined} The latest link that the page has begun to read. */
+let unpacking;
 
 /** @type {(body: string, hash?: string) => Promise<any>} Opens a new page, and returns its page.mjs. */
 export async function visit(body, hash = "") {
@@ -64,14 +66,16 @@ export async function visit(body, hash = "") {
   Object.defineProperty(web.Element.prototype, "ariaLabel", { configurable: true, get() { return this.getAttribute("aria-label"); }, set() {} });
   web.Element.prototype.checkVisibility = function () { return !this.closest("[hidden]"); };
   web.Element.prototype.scrollIntoView = function () { web.scrolledTo = this; };
-  runInThisContext(readFileSync(STORAGE, "utf8"), fileURLToPath(STORAGE));
+  web.redislabEdition = { root: "./", language: "en" };
+  for (const script of SCRIPTS) runInThisContext(readFileSync(script, "utf8"), fileURLToPath(script));
+  const { fromLink } = web.redislabGames;
+  web.redislabGames.fromLink = (/** @type {string} */ link) => (unpacking = fromLink(link));
   const labs = await fresh("page.mjs");
   const address = new URL("http://localhost/alive/");
   labs.begin(ABOUT, address);
   Object.assign(web, {
     Worker,
     scrolledTo: null,
-    redislabEdition: { root: "./", language: "en" },
     redislabLabs: { address, whatThereIs: async () => ABOUT, load: async () => labs },
     confirm: (/** @type {string} */ question) => reader.questions.push(question) && reader.agrees,
   });
@@ -110,9 +114,26 @@ export function goTo(hash) {
 /** @type {(action: string) => any[]} The requests of one kind that Python has received. */
 export const asked = (action) => python.requests.filter((request) => request.do === action);
 
-/** @type {(request?: any) => Promise<void>} Python has opened a lab, by default the last run that it was asked for. */
-export const opens = ({ view } = asked("open run").at(-1)) =>
-  python.send({ type: "view", view, message: { type: "open", recording: { kind: "live" }, controls: ["kill"] } });
+/** @type {(request?: any, kind?: string) => Promise<void>} Python has opened a lab, by default the last run that it was asked for. */
+export const opens = ({ view } = asked("open run").at(-1), kind = "live") =>
+  python.send({ type: "view", view, message: { type: "open", recording: { kind }, controls: ["kill"] } });
+
+export const opensGame = () => opens(undefined, "incident");
+
+/** @type {(fragment?: string) => Promise<void>} Python has sent the link to the open game, or said that it has none. */
+export async function sendsLink(fragment) {
+  await python.send({ type: "link", view: asked("link").at(-1).view, fragment });
+  await unpacking;
+  await settle();
+}
+
+/** Returns the links of the saved games. */
+export const savedLinks = () => [...web.redislabGames.all().values()].map(({ link }) => link);
+
+/** @type {(link: string) => Promise<void>} Saves a game, as another tab or an earlier visit would. */
+export async function saveElsewhere(link) {
+  web.redislabGames.save(await web.redislabGames.fromLink(link));
+}
 
 /** Makes the browser refuse both kinds of storage. */
 export function refuseStorage() {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { resolveObjectURL } from "node:buffer";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
+import { gameLink } from "../game-links.mjs";
 import {
   blockStorage,
   cases,
@@ -57,7 +58,14 @@ const storage = () =>
 async function open(stored = {}, path = "/redis/") {
   const link = `<a class="internal" href="${SITE}${LESSON}.html">1.1 &lt;b&gt;</a>`;
   visit(`<nav class="bd-links">${link}</nav>`, { site: `https://book.test${path}`, stored });
-  await load("storage.js", "moves.js", "progress.js", "progress-file.js", "unsaved-notice.js");
+  await load(
+    "storage.js",
+    "moves.js",
+    "saved-games.js",
+    "progress.js",
+    "progress-file.js",
+    "unsaved-notice.js",
+  );
 }
 
 /** @param {any} [parent] Where the button is. */
@@ -144,7 +152,7 @@ cases(
   async (content) => {
     await open();
     assert.equal(await loadFile(content), ADDED);
-    assert.deepEqual(JSON.parse(await saveFile()), { ...JSON.parse(SAVED), format: 2, games: {} });
+    assert.deepEqual(JSON.parse(await saveFile()), { ...JSON.parse(SAVED), format: 3, games: [] });
     assert.equal(await loadFile(content), "my.json has nothing to add.");
   },
 );
@@ -154,9 +162,43 @@ test("a file of format 2 loads whole", async () => {
   await open();
   assert.equal(await loadFile(content), ADDED);
   const work = JSON.parse(content);
-  assert.deepEqual(JSON.parse(await saveFile()), work);
-  assert.deepEqual(Object.keys(work.games), ["readonly"]);
+  assert.deepEqual(JSON.parse(await saveFile()), {
+    ...work,
+    format: 3,
+    games: [work.games.readonly],
+  });
 });
+
+/** @type {(games: object, format?: number) => string} */
+const fileOf = (games, format = 3) =>
+  JSON.stringify({ kind: "redislab progress", format, ...progress({ games }) });
+const NOTHING = "my.json has nothing to add.";
+const BOTH = `${ADDED} Where the file has a different game of an incident, you can now resume either one.`;
+const MINE = gameLink(["status", "hint"]);
+cases(
+  "a file's game meets this browser's",
+  {
+    "untouched, as version 3.0 saved them": [gameLink([], { seed: 2 }), NOTHING, "ours"],
+    "from earlier in the same game": [gameLink(["status"], { time: 99 }), NOTHING, "ours"],
+    "with more commands": [gameLink(["status", "hint", "check"]), ADDED, "theirs"],
+    "with more time": [gameLink(["status", "hint"], { time: 99 }), ADDED, "theirs"],
+    "with other commands": [gameLink(["status", "check"]), BOTH, "both"],
+    "with another seed": [gameLink(["status", "hint"], { seed: 2 }), BOTH, "both"],
+    "of another incident": [gameLink(["status", "hint"], { name: "readonly" }), ADDED, "both"],
+  },
+  async (link, message, kept) => {
+    for (const file of [fileOf([link]), fileOf({ oom: link }, 2)]) {
+      await open();
+      await loadFile(fileOf([MINE]));
+      assert.equal(await loadFile(file), message);
+      assert.equal(await loadFile(file), NOTHING);
+      const expected = new Map(
+        Object.entries({ ours: [MINE], theirs: [link], both: [MINE, link] }),
+      );
+      assert.deepEqual(JSON.parse(await saveFile()).games, expected.get(kept));
+    }
+  },
+);
 
 /** @type {(fields: object) => string} */
 const changed = (fields) => JSON.stringify({ ...JSON.parse(SAVED), ...fields });
@@ -177,11 +219,16 @@ cases(
       Buffer.from(changed({ pages: { x: page({ code: { x: "é" } }) }, sheets: {} }), "latin1"),
       /is not UTF-8/,
     ],
-    "a newer one": [changed({ format: 3, pages: [] }), /newer version/],
+    "a newer one": [changed({ format: 4, pages: [] }), /newer version/],
     "one without a format": [changed({ format: undefined }), /damaged/],
     "a large one": [Buffer.alloc(20e6 + 1), /too large: it has 21 MB/],
     "one with a wrong sheet": [
       changed({ sheets: { x: { ...sheet(""), notebook: {} } } }),
+      /damaged/,
+    ],
+    "one with a damaged game": [changed({ games: [MINE.slice(0, -9)] }), /damaged/],
+    "one with another lab as a game": [
+      changed({ games: [gameLink([], { kind: "ring" })] }),
       /damaged/,
     ],
     "one with wrong incidents": [changed({ incidents: [] }), /damaged/],
@@ -294,7 +341,7 @@ cases(
     window.redislabAnswers.set("Who?", "me");
     fire(window.document, "redislab:answer", { detail: "Who?" });
     window.redislabStorage.set(SHEET_KEY, JSON.stringify(sheet("1")));
-    window.redislabStorage.set("redislab-incident oom", "link");
+    window.redislabGames.save(await window.redislabGames.fromLink(MINE));
     window.redislabStorage.update("redislab:/redis/:incidents-won", () => '{"oom":"resolved"}');
     assert.deepEqual(
       [texts(".lab-unsaved").length, texts(".lab-saved"), asksToLeave()],
@@ -312,7 +359,7 @@ cases(
     const { pages, incidents, sheets, games } = JSON.parse(await saveFile());
     assert.deepEqual(
       [pages[LESSON].code, pages[LESSON].answers, incidents, sheets, games],
-      [{ x: "1" }, { "Who?": "me" }, { oom: "resolved" }, { s: sheet("1") }, { oom: "link" }],
+      [{ x: "1" }, { "Who?": "me" }, { oom: "resolved" }, { s: sheet("1") }, [MINE]],
     );
   },
 );

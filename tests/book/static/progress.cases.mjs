@@ -31,7 +31,7 @@ function prepare(entries = {}, { body = PAGE, splits, ...options } = {}) {
 /** @param {Parameters<typeof prepare>} values */
 async function open(...values) {
   prepare(...values);
-  await load("storage.js", "moves.js", "progress.js", "review.js");
+  await load("storage.js", "moves.js", "saved-games.js", "progress.js", "review.js");
 }
 
 cases("a stored answer is restored", {
@@ -85,7 +85,7 @@ test("a change keeps what another tab has stored", async () => {
 test("without storage, work lasts for the visit, and nothing says that it is saved", async () => {
   prepare();
   blockStorage("localStorage");
-  await load("storage.js", "moves.js", "progress.js");
+  await load("storage.js", "moves.js", "saved-games.js", "progress.js");
   assert.deepEqual(texts(".lab-end *"), []);
   for (const code of ["1", "2"]) send("code", { place: "mine", code });
   assert.deepEqual([window.redislabCode, marks()], [{ mine: "2" }, "-◐---"]);
@@ -130,17 +130,18 @@ cases("there is no end to reach on", {
 });
 
 const SHEET = "redislab-sheet:/redis/:5";
-const EVERYTHING = [SHEET, PREFIX + LESSON, PREFIX + FIRST];
+const GAME = "redislab-game:/redis/:oom";
+const EVERYTHING = [SHEET, GAME, PREFIX + LESSON, PREFIX + FIRST];
 cases("starting over asks, and removes", {
-  "this lesson": ["Start this lesson over", [true], [SHEET, PREFIX + FIRST]],
+  "this lesson": ["Start this lesson over", [true], [SHEET, GAME, PREFIX + FIRST]],
   "no lesson without consent": ["Start this lesson over", [false], EVERYTHING],
   "this book": ["Start the book over", [true, false], [SHEET]],
   "this book with its sheets": ["Start the book over", [true, true], []],
   "nothing without consent": ["Start the book over", [false], EVERYTHING],
 }, async (label, replies, left) => {
   await open({ [LESSON]: BEGUN, [FIRST]: READ });
-  const foreign = ["another book", "redislab-sheet:/redis/other/:5"];
-  for (const key of [...foreign, SHEET]) window.localStorage.setItem(key, "1");
+  const foreign = ["another book", "redislab-sheet:/redis/other/:5", "redislab-game:/redis/other/:oom"];
+  for (const key of [...foreign, SHEET, GAME]) window.localStorage.setItem(key, "1");
   const unasked = [...replies];
   window.confirm = () => unasked.shift() ?? assert.fail("one question too many");
   await press(label);

@@ -29,6 +29,7 @@ PAGE_TEMPLATE = """<!doctype html>
 <script src="{root}_static/redislab/i18n.js"></script>
 <script src="{root}_static/book.js"></script><script src="{root}_static/moves.js"></script>
 <script src="{root}_static/storage.js"></script>
+<script src="{root}_static/saved-games.js"></script>
 <script src="{root}_static/progress.js"></script>
 <script src="{root}_static/progress-file.js"></script>
 <script src="{root}_static/unsaved-notice.js"></script>

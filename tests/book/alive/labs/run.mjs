@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
-import { all, asked, find, fire, goTo, opens, press, python, reader, stage, texts, visit } from "../browser.mjs";
+import { gameLink } from "../../game-links.mjs";
+import { all, asked, find, fire, goTo, opens, opensGame, press, python, reader, savedLinks, saveElsewhere, sendsLink, stage, texts, visit } from "../browser.mjs";
 import { fresh, settle, web } from "../modules.mjs";
 
 const state = () => find("main").dataset.state;
@@ -74,7 +75,32 @@ test("a new link replaces the old one, and interrupts it only while it loads", a
   assert.deepEqual([links(), asked("close").length, python.workers.map(({ isEnded }) => isEnded)], [["one", "two", "three"], 1, [true, false]]);
 });
 
-test("a game that the reader has touched is neither replaced nor left without a question", async () => {
+test("a click on a heading leaves the run in the address", async () => {
+  await follow();
+  await opens();
+  await goTo("#heading");
+  assert.deepEqual([web.location.hash, links()], ["#one", ["one"]]);
+});
+
+test("somebody's incident is saved beside the reader's own game, once they add a command", async () => {
+  const [own, theirs, played] = [["status"], ["hint"], ["hint", "check"]].map((lines) => gameLink(lines));
+  await follow();
+  await saveElsewhere(own);
+  await opensGame();
+  find(".redislab-view").setAttribute("data-game-on", "");
+  await fire(find(".redislab-view"), "keydown");
+  for (const link of [theirs, gameLink(["hint"], { time: 99 })]) await sendsLink(link);
+  assert.deepEqual([savedLinks(), texts(".lab-note")], [[own], []]);
+  await sendsLink(played);
+  assert.deepEqual([savedLinks(), texts(".lab-note a"), await fire(web, "beforeunload")], [[own, played], ["Incidents"], false]);
+  await sendsLink();
+  assert.deepEqual([texts(".lab-note"), await fire(web, "beforeunload")], [[], true]);
+  web.localStorage.clear();
+  await fire(web, "storage");
+  assert.deepEqual([links(), savedLinks(), reader.questions], [["one", "one"], [], []]);
+});
+
+test("a game that isn't saved, and that the reader has touched, is neither replaced nor left without a question", async () => {
   await follow();
   await opens();
   find(".redislab-view").setAttribute("data-game-on", "");
@@ -106,14 +132,14 @@ test("the language switch takes the run along, or asks", async () => {
   assert.deepEqual(await switchLanguage(), [false, "", 2]);
 });
 
-test("a run is saved every second until it is closed or has no link", async () => {
+test("a game is saved every second until it is closed or has no link", async () => {
   await visit("<p></p>");
   const { openRun } = await fresh("run.mjs");
   await assert.rejects(openRun(find("p"), {}, { signal: AbortSignal.abort() }), /You stopped it/);
   const save = mock.fn();
   const opening = openRun(find("p"), {}, { save });
   await settle();
-  await opens();
+  await opensGame();
   const { view } = asked("link")[0];
   for (const reply of [{ type: "link", fragment: "a" }, { type: "failed" }]) {
     await python.send({ view, ...reply });
@@ -123,6 +149,15 @@ test("a run is saved every second until it is closed or has no link", async () =
   (await opening)();
   await python.send({ view, type: "link", fragment: "late" });
   assert.deepEqual([save.mock.calls.map((call) => call.arguments[0]), asked("close").length], [["a", undefined], 1]);
+});
+
+test("a game is also saved right after each command", async () => {
+  await follow();
+  await opensGame();
+  python.requests.length = 0;
+  for (const type of ["step", "cli"]) stage.views[0].model.send({ type });
+  await settle();
+  assert.deepEqual(python.requests.map((request) => request.do), ["tell", "tell", "link"]);
 });
 
 const IN_VIEW = [{ control: "Speed", path: ["made", "speed"], values: [1, 2], initial: 1 }];
