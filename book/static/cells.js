@@ -261,7 +261,10 @@
     // The checker's own reply isn't stored, because it is in the language of one edition.
     const solved = make("p", { className: "lab-note lab-solved" },
       make("b", {}, tr("Solved.")), " ", tr("This answer passed its check on an earlier visit."));
-    if (isAnswer) note.after(solved);
+    const toCheck = make("p", { className: "lab-note lab-to-check" }, tr("Press Check to see whether this answer is right."));
+    if (isAnswer) note.after(solved, toCheck);
+    // The book's own output says how to fill in the starter code, which is gone once the reader has edited it.
+    const instruction = element.querySelector('.cell_output .lab-feedback[data-outcome="not answered"]');
 
     cell.follow = () => {
       if (isAnswer) cell.place = placeOfAnswer(element);
@@ -276,6 +279,8 @@
       mark();
       unchecked.hidden = cell.code.includes(checkerOf(original));
       solved.hidden = (cell.output?.code ?? original) !== original || window.redislabSolved?.[cell.place] !== cell.code;
+      toCheck.hidden = !isEdited || !solved.hidden || !unchecked.hidden || Boolean(cell.output?.isChanged);
+      if (isAnswer && instruction) instruction.hidden = isEdited;
       take.hidden = !isEdited;
       reset.hidden = !isEdited && !draft && !cell.output?.isChanged;
     };

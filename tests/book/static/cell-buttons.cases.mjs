@@ -55,7 +55,7 @@ async function open(body, { code = {}, solved = {}, path, about = { cells: "cell
       confirm: (/** @type {string} */ question) => python.questions.push(question) && python.agrees,
     },
   });
-  await load("storage.js", "moves.js", "progress.js", "cell-staleness.js", "cells.js");
+  await load("storage.js", "moves.js", "saved-games.js", "progress.js", "cell-staleness.js", "cells.js");
   return python;
 }
 
@@ -151,6 +151,18 @@ test("Reset stops the cell, and restores its code, its output and the hidden ste
   for (const each of python.cells) each.output = { hasFailed: Boolean(one(".lab-error", each.element)), reset: () => restored.push(each.element.id) };
   await press("Reset");
   assert.deepEqual([python.stops, restored.sort(), texts("#a .highlight"), stored().code], [1, ["a", "failed", "follower"], ["a = 1\n"], {}]);
+});
+
+test("an edited answer asks for a check, instead of saying how to fill in the starter code", async () => {
+  const output = '<div class="cell_output"><p class="lab-feedback" data-outcome="not answered">Replace each</p></div>';
+  const python = await open(`<section id="task">${cell("x", STARTER, "lab-answer", output)}</section>`, { code: { "answer task": "check_x(1)" } });
+  const shown = () => texts(".lab-feedback, .lab-note");
+  assert.deepEqual(shown(), ["Press Check to see whether this answer is right."]);
+  await press("Check");
+  await python.finish();
+  assert.deepEqual(shown(), []);
+  await press("Reset");
+  assert.deepEqual(shown(), ["Replace each"]);
 });
 
 const CHAIN = cell("a", "a = 1") + hidden("h", OUTPUT) + cell("b", "b = 2") + hidden("i", OUTPUT) + EXERCISE + cell("s", "s = 3", "tag_hide-cell") + cell("z", "z = 4");
