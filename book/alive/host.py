@@ -138,18 +138,27 @@ def enable_lua(address: str) -> None:
 # Each open view and its channel, by the view's name.
 _views: dict[str, View] = {}
 _channels: dict[str, Channel] = {}
+# The views that a warm-up has replayed and that nobody has opened yet, by recording and time.
+_prepared: dict[tuple[str, float], View] = {}
 
 
 @request("warm up")
 def warm_up(message: Message) -> None:
-    """Import what a kind of recording needs to go live, and reply with "warm": {"view", "kind"}."""
+    """Import what a kind of recording needs to go live, and reply with "warm": {"view", "kind"}.
+
+    If the page can tell which "open" request comes next, it adds that request's "recording" and
+    "time". The replay then happens now, instead of after the reader's click.
+    """
     from redislab.labs.single import SingleLab
-    from redislab.views.resume import SCRIPTED_VIEWS, VIEWS
+    from redislab.views.resume import SCRIPTED_VIEWS, VIEWS, resume_recording
 
     module, _ = (VIEWS | SCRIPTED_VIEWS)[message["kind"]]
     for name in (f"views.{module}", "sentinel.node", "sentinel.commands", "cluster.node"):
         import_module(f"redislab.{name}")
     SingleLab("sim").close()  # a server imports its commands when it starts
+    if "recording" in message:
+        moment = message["recording"], message["time"]
+        _prepared[moment] = resume_recording(*moment)
     send(type="warm", view=message["view"])
 
 
@@ -161,8 +170,8 @@ def open_view(message: Message) -> None:
     """
     from redislab.views.resume import resume_recording
 
-    name = message["view"]
-    view = resume_recording(message["recording"], message["time"])
+    name, moment = message["view"], (message["recording"], message["time"])
+    view = _prepared.pop(moment) if moment in _prepared else resume_recording(*moment)
     send(type="view", view=name, message=register_view(name, view))
 
 

@@ -86,13 +86,17 @@
     return stored.every(Boolean);
   }
 
+  const endOf = (recording) => recording.frames.at(-1)?.time ?? 0;
+
   let warmUps = 0;
   /** Get ready for a lab once it is in sight, so that a tab in the background costs nothing. */
-  function warmUpInSight(element, found, kind) {
+  function warmUpInSight(element, found, recording) {
     async function warmUp() {
       element.dataset.warm = await mayStartUnasked(found) ? "starting" : "no";
       if (element.dataset.warm === "no") return;
-      (await load(found)).ask({ do: "warm up", view: `warm-${warmUps += 1}`, kind }, ({ type }) => {
+      // A first action plays the recording, and so its lab will be asked for the whole run.
+      const replay = recording.meta.first_action && { recording: JSON.stringify(recording), time: endOf(recording) };
+      (await load(found)).ask({ do: "warm up", view: `warm-${warmUps += 1}`, kind: recording.kind, ...replay }, ({ type }) => {
         element.dataset.warm = type === "warm" ? "yes" : "no";
       });
     }
@@ -142,7 +146,7 @@
     element.dataset.alive = "";
     shell.offer({ takeOver, note, button: plain, first: first && { element: primary, control } });
     note.after(pending, retry);
-    warmUpInSight(element, found, recording.kind);
+    warmUpInSight(element, found, recording);
 
     const isStarting = () => element.dataset.alive === "starting";
     const isMidGesture = watchGestures(element);
@@ -150,7 +154,7 @@
     const isBusy = () => isMidGesture() || Boolean(element.closest("[data-act][hidden]"))
       || (!commands.length && Boolean(element.querySelector(".rl-net-card:not([hidden])")));
     // For a recording that is playing, the lab gets the whole run, and so can show whatever moment comes next.
-    const shownMoment = () => (player.playing || player.index === player.last ? recording.frames.at(-1)?.time ?? 0 : player.now);
+    const shownMoment = () => (player.playing || player.index === player.last ? endOf(recording) : player.now);
     const moment = () => (commands.length ? commandsAt : shownMoment());
     element.querySelector(".rl-speed")?.addEventListener("change", () => { element.dataset.speed = player.speed; });
 

@@ -230,3 +230,14 @@ cases("Python starts unasked", {
   lab.asked[0]?.[1]({ type: "warm" });
   assert.equal(dataset.warm, starts ? "yes" : "no");
 });
+
+cases("the warm-up replays", { "the run that a first action will ask for": [FIRST], "nothing without a first action": [undefined] }, async (first) => {
+  const globals = { caches: { match: async () => true }, navigator: { serviceWorker: { controller: {} } } };
+  const lab = await open({ meta: { scenario: {}, first_action: first }, stored: { [USED]: "yes" }, globals });
+  setInSight(one("#view"), true);
+  await settle();
+  await lab.ask(KILL);
+  const [[warmUp]] = lab.asked;
+  const [{ recording, time }] = lab.starts;
+  assert.deepEqual([warmUp.recording, warmUp.time], first ? [JSON.stringify(recording), time()] : [undefined, undefined]);
+});
