@@ -2,7 +2,8 @@
 
 The website is served on the loopback interface from `_build/html`, or from the folder that
 REDISLAB_SITE names. Each first visit has a fresh browser profile, so nothing is cached; the second
-visit uses the cache of the first. The worker's CPU time is that of its thread, as Linux reports it.
+visit uses the cache of the first, and clicks at once, before Python is preloaded. The worker's CPU
+time is that of its thread, as Linux reports it.
 The rows for a limited connection use `metered_server.py`, which adds no latency.
 """
 
