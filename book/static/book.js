@@ -244,25 +244,30 @@ function coversFor(asking) {
 
 // On a phone the columns of a wide table that matter would be out of sight. So each row of a table of
 // the text becomes a block, with the name of the column before each cell. Its roles say that it still is
-// a table, which a browser forgets with such a layout.
+// a table, which a browser forgets with such a layout. This runs again whenever more of the page has arrived.
 function stackWideTables() {
   if (window.innerWidth >= 600) return;
   for (const table of document.querySelectorAll(".bd-article table.table:not(.lab-matrix)")) {
-    if (table.scrollWidth <= table.clientWidth + 1) continue;
+    if (!table.matches(".lab-stacked") && table.scrollWidth <= table.clientWidth + 1) continue;
     const names = [...table.querySelectorAll("thead :is(th, td)")].map((cell) => cell.textContent.trim());
-    table.classList.add("lab-stacked");
+    table.classList.toggle("lab-stacked", true);
     table.setAttribute("role", "table");
-    for (const row of table.querySelectorAll("tr")) {
+    for (const cell of table.querySelectorAll("th:not([role]), td:not([role])")) {
+      const row = cell.parentElement;
+      const at = [...row.cells].indexOf(cell);
       row.setAttribute("role", "row");
-      [...row.cells].forEach((cell, at) => {
-        cell.setAttribute("role", cell.tagName === "TH" ? "columnheader" : "cell");
-        if (cell.tagName === "TD" && at) cell.dataset.column = window.redislabI18n.tr("{column}:", { column: names[at] ?? "" });
-      });
+      cell.setAttribute("role", cell.tagName === "TH" ? "columnheader" : "cell");
+      if (cell.tagName === "TD" && at) cell.dataset.column = window.redislabI18n.tr("{column}:", { column: names[at] ?? "" });
     }
   }
 }
 
+// A browser may paint a table long before it has the rest of the page.
+const tableWatcher = new MutationObserver(stackWideTables);
+tableWatcher.observe(document.documentElement, { childList: true, subtree: true });
+
 document.addEventListener("DOMContentLoaded", () => {
+  tableWatcher.disconnect();
   stackWideTables();
   coverOutcomes();
   drawChartsWhenNeeded();

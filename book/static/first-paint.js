@@ -9,7 +9,6 @@
   const VIEWS_MODULE = new URL("redislab/redislab-view.js", /** @type {HTMLScriptElement} */ (document.currentScript).src);
   const TEXT_WAIT_MS_MAX = 8000; // after this, text that moves is better than no text
   const LABS_WAIT_MS_MAX = 1000; // during `make book`, the index of the labs takes minutes
-  const BLOCKS = "section, .cell, .output, details, [data-acts], .bd-article, .bd-content";
   const { dataset } = document.documentElement;
 
   try {
@@ -19,6 +18,9 @@
   if (dataset.mode !== "light" && dataset.mode !== "dark") dataset.mode = "auto";
   const systemTheme = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
   dataset.theme = dataset.mode === "auto" ? systemTheme : dataset.mode;
+
+  // A shared run's lab comes seconds later, so run.css keeps room for it.
+  if (/^#v\d+-/.test(location.hash)) dataset.hasRun = "";
 
   const nextFrame = () => new Promise((resolve) => { requestAnimationFrame(resolve); });
   const sleep = (/** @type {number} */ ms) => new Promise((resolve) => { setTimeout(resolve, ms); });
@@ -53,14 +55,26 @@
   /** Mark the blocks around the first view that has no place yet. The style sheet hides what follows them. */
   const markNextView = () => {
     const view = document.querySelector(".redislab-view:not([data-placed])");
-    for (const block of document.querySelectorAll(BLOCKS)) {
+    for (const block of document.querySelectorAll("[data-holds-next-view]")) {
       block.toggleAttribute("data-holds-next-view", block.contains(view));
+    }
+    for (let block = view?.parentElement; block && !block.matches("main, body"); block = block.parentElement) {
+      // What follows the article's container is the column of the contents, which stands beside it.
+      if (!block.matches(".bd-article-container")) block.toggleAttribute("data-holds-next-view", true);
+    }
+  };
+
+  /** Mark a table whose end hasn't been read. The style sheet hides it, because each further row can move its columns. */
+  const markPartialTable = () => {
+    for (const table of document.querySelectorAll("table.table")) {
+      table.toggleAttribute("data-partial", document.readyState === "loading" && !table.nextSibling);
     }
   };
 
   // A browser may paint a page that it has only partly read, but not before it has called this.
   const parsing = new MutationObserver(() => {
     if (!document.querySelector("[data-holds-next-view]")) markNextView();
+    markPartialTable();
     if (document.querySelector(".secondary-toggle")) dataset.hasContents = "";
   });
   parsing.observe(document.documentElement, { childList: true, subtree: true });
@@ -86,6 +100,7 @@
 
   const drawViews = async () => {
     parsing.disconnect();
+    markPartialTable();
     markNextView();
     const views = /** @type {HTMLElement[]} */ ([...document.querySelectorAll(".redislab-view")]);
     if (views.length) {

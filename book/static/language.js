@@ -131,7 +131,7 @@
     for (const [selector, attribute, label] of [
       [".primary-toggle", "title", tr("Toggle primary sidebar")],
       [".secondary-toggle", "title", tr("Toggle secondary sidebar")],
-      ["nav.bd-docs-nav", "aria-label", trc("navigation", "Main")],
+      ["nav.bd-links", "aria-label", trc("navigation", "Main")],
       ["#jb-print-toc nav", "aria-label", trc("navigation", "Page")],
     ]) document.querySelector(`${selector}[${attribute}]`)?.setAttribute(attribute, label);
   }

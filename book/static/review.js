@@ -120,10 +120,19 @@
     window.print();
   }
 
-  document.addEventListener("DOMContentLoaded", () => {
+  function addPrintButton() {
+    if (document.querySelector(".lab-review-print")) return;
     document.querySelector("#cheat-sheet > h2")?.after(
       make("button", { type: "button", className: "lab-review-print", onclick: printCheatSheet }, tr("Print the cheat sheet")),
     );
+  }
+  // The button is on the first screen, so it has to be there before the browser paints what follows it.
+  const parsing = new MutationObserver(addPrintButton);
+  parsing.observe(document.documentElement, { childList: true, subtree: true });
+
+  document.addEventListener("DOMContentLoaded", () => {
+    parsing.disconnect();
+    addPrintButton();
     document.querySelectorAll(".lab-review-exercises").forEach(hideSolved);
     document.querySelectorAll(".lab-review-predictions").forEach(askAgain);
   });

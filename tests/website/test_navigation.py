@@ -9,6 +9,7 @@ from selenium.webdriver import ActionChains, Keys
 from book.tools.editions import Edition
 from book.tools.lessons import lessons, pages
 from tests.book.conftest import ROOT
+from tests.waiting import until
 
 pytestmark = pytest.mark.site
 
@@ -18,6 +19,12 @@ VISIBLE_LINKS = """
     return [...document.querySelectorAll('.bd-links a')].filter((link) => link.checkVisibility())
       .map((link) => link.pathname.slice(1, -'.html'.length));
 """
+IS_IN_VIEW = """
+    const {left, top, width, height} = document.querySelector(arguments[0]).getBoundingClientRect();
+    return Boolean(document.elementFromPoint(left + width / 2, top + height / 2)
+      ?.closest(arguments[0]));
+"""
+SHORT_WINDOW_HEIGHT = 500
 
 # Focus each control around the article. Return their number, and those that get no ring from it.
 FOCUS_SCRIPT = """
@@ -109,6 +116,43 @@ def test_sidebar_has_every_page_and_opens_only_the_current_part(reader):
     count, without_ring = reader.run(FOCUS_SCRIPT)
     assert count > len(pages(ROOT))
     assert without_ring == []
+
+
+@pytest.mark.browser
+def test_menu_shows_the_current_page_and_its_button_suits_the_window(reader):
+    menu, link = "document.querySelector('#pst-primary-sidebar')", ".bd-links a.current"
+    state = f"""return [{menu}.checkVisibility({{visibilityProperty: true}}),
+      Boolean(document.querySelector('dialog[open]'))]"""
+
+    def press_button():
+        reader.browser.find_element("css selector", ".bd-header-article .primary-toggle").click()
+
+    reader.open("book/incidents.html", (960, SHORT_WINDOW_HEIGHT))
+    assert reader.run(f"return {menu}.scrollTop") == 0
+    reader.open("book/glossary.html", (960, SHORT_WINDOW_HEIGHT))
+    assert reader.run(IS_IN_VIEW, link)
+    offset = reader.run(f"return {menu}.scrollTop += 30")
+    reader.open("book/appendix-ketama.html", (960, SHORT_WINDOW_HEIGHT))
+    assert reader.run(f"return {menu}.scrollTop") == offset
+    for is_shown in (False, True):
+        press_button()
+        until(lambda is_shown=is_shown: reader.run(state) == [is_shown, False])
+
+    reader.open("book/glossary.html", (959, SHORT_WINDOW_HEIGHT))
+    press_button()
+    until(lambda: reader.run(IS_IN_VIEW, f"dialog[open] {link}"))
+
+
+@pytest.mark.browser
+def test_long_contents_have_a_scrollbar_and_follow_the_reader(reader):
+    reader.open("book/errors.html#oom")
+    assert reader.run(IS_IN_VIEW, ".bd-sidebar-secondary [href='#oom']")
+    column = "document.querySelector('.bd-sidebar-secondary')"
+    assert reader.run(f"return {column}.offsetWidth > {column}.clientWidth")
+    link = ".bd-sidebar-secondary [href='#the-port-can-t-be-opened']"
+    assert not reader.run(IS_IN_VIEW, link)
+    reader.run("location.hash = 'the-port-can-t-be-opened'")
+    until(lambda: reader.run(IS_IN_VIEW, link))
 
 
 def test_next_leads_from_the_welcome_page_to_the_first_lesson(site):
