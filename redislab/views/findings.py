@@ -19,6 +19,7 @@ from redislab.views.predictions import DEFAULT_MISMATCH_NOTE, TICK, tick_html
 
 STRICT_VARIABLE = "REDISLAB_STRICT_CLAIMS"
 """The environment variable that makes `expect` raise in a notebook, too. The build sets it."""
+DIFFERENT_RUN_MESSAGE = "this run differs from the lesson's text."
 
 
 def expect(holds: object, claim: str = "") -> None:
@@ -38,7 +39,7 @@ def expect(holds: object, claim: str = "") -> None:
         return
     shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     if os.environ.get(STRICT_VARIABLE) or not (shell or sys.platform == "emscripten"):
-        raise AssertionError(f"this run differs from the lesson's text. {claim}".strip())
+        raise AssertionError(f"{DIFFERENT_RUN_MESSAGE} {claim}".strip())
     advice = tr(
         "That can happen after you change a value or run a cell again. To get the result in the"
         " text, undo your changes and run the lesson from the top."

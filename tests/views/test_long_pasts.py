@@ -166,7 +166,7 @@ def long_lived_labs():
                 yield name
 
 
-def play(name, times_the_limit, seed=1):
+def check_long_run(name, times_the_limit, seed=1):
     """Play a view with faults, rewinds and forks, and check its past after each."""
     with ExitStack() as labs:
         view = FACTORIES[name](labs.enter_context, seed)
@@ -185,7 +185,7 @@ def play(name, times_the_limit, seed=1):
 
 
 def test_a_failover_is_still_there_after_the_recorder_has_made_room():
-    play(SentinelView.__name__, times_the_limit=3)
+    check_long_run(SentinelView.__name__, times_the_limit=3)
 
 
 @pytest.mark.exhaustive
@@ -195,4 +195,4 @@ def test_every_lab_keeps_a_true_past_at_ten_times_its_limit(subtests):
     assert {SentinelView.__name__, *incidents()} < set(names)
     for name in names:
         with subtests.test(name):
-            play(name, times_the_limit=10)
+            check_long_run(name, times_the_limit=10)

@@ -19,7 +19,7 @@ from book.tools.lessons import Lesson
 from book.tools.running.execute import NEVER_RUN_REASON, Run, cached_run, run_notebook
 from book.tools.running.inputs import run_inputs
 from book.tools.running.kernels import FORK_IS_SAFE, ForkServer
-from book.tools.running.schedule import Durations, Job, next_jobs, seconds_left
+from book.tools.running.schedule import Durations, Job, deserves_retry, next_jobs, seconds_left
 from book.tools.terminal import Terminal, format_duration, format_estimate
 
 PAGE_UPDATE_SECONDS = 30
@@ -192,12 +192,9 @@ class LessonRunner:
 
     def _finish_job(self, job: Job, run: Run) -> None:
         del self._running[job]
-        if run.error and job in self._ran_in_parallel and not job.again:
-            # A busy machine can make labs time out, which is not the lesson's fault.
+        if deserves_retry(job, run.error, ran_in_parallel=job in self._ran_in_parallel):
             self._waiting.append(replace(job, alone=True, again=True))
-            self._terminal.write_line(
-                f"         {_job_label(job)}  failed in a parallel run; retrying alone"
-            )
+            self._terminal.write_line(f"         {_job_label(job)}  failed; retrying alone")
             return
         self.runs[run.name, run.world] = run
         self._unpublished.append(job)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from book.tools.lessons import Lesson
+from redislab.views.findings import DIFFERENT_RUN_MESSAGE
 
 CELL_SECONDS = 0.7
 """The estimated time per code cell, used until a lesson has run on this machine."""
@@ -17,13 +18,23 @@ class Job:
 
     Attributes:
         alone: Whether the job needs the machine to itself.
-        again: Whether this is the retry of a job that failed while others were running.
+        again: Whether this is the retry of a job that has failed.
     """
 
     lesson: Lesson
     world: str
     alone: bool
     again: bool = False
+
+
+def deserves_retry(job: Job, error: str | None, *, ran_in_parallel: bool) -> bool:
+    """Return whether a job may have failed only because the machine was busy.
+
+    Other programs can keep it busy too, so a run that differs from its text always gets one retry.
+    """
+    if not error or job.again:
+        return False
+    return ran_in_parallel or DIFFERENT_RUN_MESSAGE in error
 
 
 def next_jobs(

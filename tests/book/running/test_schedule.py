@@ -1,9 +1,10 @@
 """Tests of the order in which lessons run, and of the estimate of the remaining time."""
 
+from dataclasses import replace
 from pathlib import Path
 
 from book.tools.lessons import Lesson
-from book.tools.running.schedule import Durations, Job, next_jobs, seconds_left
+from book.tools.running.schedule import Durations, Job, deserves_retry, next_jobs, seconds_left
 
 
 def make_job(name, *, alone=False, cells=10):
@@ -52,3 +53,15 @@ def test_corrupt_durations_file_is_ignored(tmp_path):
     for text in ("", "[]", '{"a": 3}', '{"a": ["x", 1]}'):
         (tmp_path / "durations.json").write_text(text, encoding="utf-8")
         assert Durations.read(tmp_path / "durations.json").known == {}
+
+
+def test_a_run_that_contradicts_its_text_is_repeated_once_even_if_it_ran_alone():
+    job, differs = (
+        make_job("a", alone=True),
+        "AssertionError: this run differs from the lesson's text.",
+    )
+    assert deserves_retry(job, differs, ran_in_parallel=False)
+    assert deserves_retry(job, "TimeoutError", ran_in_parallel=True)
+    assert not deserves_retry(job, "NameError", ran_in_parallel=False)
+    assert not deserves_retry(job, None, ran_in_parallel=True)
+    assert not deserves_retry(replace(job, again=True), differs, ran_in_parallel=True)
