@@ -27,6 +27,7 @@ LINK = next(each["link"] for each in STORED_LINKS if each["name"] == "SentinelVi
 # What a name stands for, if a page shows something else because of its address.
 ADDRESSES = {
     "a shared run": f"book/run.html#{LINK}",
+    "an incident": "book/incidents.html#misconf",
     "search results": "search.html?q=MOVED",
 }
 PAGES = [f"{page}.html" for page in (*pages(ROOT), "search", "genindex")]
@@ -37,6 +38,7 @@ LESSON = "notebooks/03-sentinel/automatic-failover.html"
 # When the pages that a script fills have finished.
 IS_FILLED = {
     "a shared run": "#run-page[data-state=open]",
+    "an incident": "#incident-page[data-state=running]",
     "search results": ".search li",
     "book/run.html": "#run-page[data-state=empty]",
     "book/playground.html": "#playground-app[data-state=running]",

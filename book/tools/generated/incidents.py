@@ -9,6 +9,11 @@ import redislab
 from redislab.i18n import ENGLISH, tr, use_language
 from redislab.incidents import incidents
 
+# It runs before the first paint, which CSS's `:target` misses. incidents.css then keeps room.
+_MARK_LINKED = """
+document.currentScript.parentElement.toggleAttribute("data-is-linked",
+  Boolean(document.getElementById(location.hash.slice(1))?.closest(".incident-list")));"""
+
 
 def incident_list() -> str:
     """Return a link for each incident, and the place for its game, as a Markdown block of HTML."""
@@ -24,6 +29,7 @@ def incident_list() -> str:
 <ul class="incident-list" aria-label="{escape(label)}">
 {items}
 </ul>
+<script>{_MARK_LINKED}</script>
 <div class="incident-game"><div class="incident-status">
 <p role="status">{escape(status)}</p>
 <progress aria-label="{escape(loading)}"></progress>
