@@ -44,6 +44,7 @@ MINUTES_PER_OUTPUT = 20 / 60
 ROUNDING_MINUTES = 5
 """Reading times are rounded up to a multiple of this many minutes."""
 
+_SILENT_CALL = re.compile(r"close|stop|heal|expect(_\w+)?")  # these display nothing
 _HIDING_TAGS = {"hide-input", "parameters"}
 _MARKDOWN = MarkdownIt()
 _WORD = re.compile(r"[^\W_]+(?:['.,-][^\W_]+)*")
@@ -135,7 +136,7 @@ def _analyze_cell(source: str) -> tuple[list[ast.Call], bool]:
     calls = [node for part in body for node in ast.walk(part) if isinstance(node, ast.Call)]
     last = body[-1] if body else None
     silent = isinstance(last, ast.Expr) and (
-        isinstance(last.value, ast.Call) and _called_name(last.value) in {"close", "stop", "heal"}
+        isinstance(last.value, ast.Call) and _SILENT_CALL.fullmatch(_called_name(last.value))
     )
     prints = any(_called_name(call) in {"print", "display"} for call in calls)
     return calls, prints or (isinstance(last, ast.Expr) and not silent)

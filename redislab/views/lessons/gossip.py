@@ -43,7 +43,7 @@ NODES_MIN, NODES_MAX = 3, 16
 NODE_TIMEOUT_CHOICES = (1.0, 2.0, 5.0, DEFAULT_TIMEOUT)
 TITLE = tr_noop("Gossip between cluster nodes")
 FRAME_SECONDS = 0.2
-FRAMES_MAX = 200  # some 200 kB with a dozen nodes
+FRAMES_MAX = 150  # some 150 kB with a dozen nodes, besides the frames at changes
 TRUST_GOSSIP_LABEL = tr_noop("believe gossip (Redis 4)")
 RATE_SECONDS = 1.0  # the window over which the message rate is measured
 
