@@ -10,6 +10,7 @@ from docutils import nodes
 from docutils.utils.math.latex2mathml import tex2mathml
 from dropped_links import set_up_dropped_links
 from edition_pages import set_up_edition
+from html_anchors import HtmlAnchors
 from icon_subset import embed_icons
 from image_names import ImageNames
 from lesson_layout import arrange
@@ -34,6 +35,7 @@ def setup(app: Sphinx) -> dict[str, bool]:
     set_up_dropped_links(app)
     set_up_search(app)
     set_up_shell_blocks(app)
+    app.add_transform(HtmlAnchors)
     app.add_transform(ImageNames)
     app.connect("config-inited", order_scripts)
     app.connect("doctree-read", arrange)

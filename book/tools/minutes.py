@@ -4,7 +4,8 @@
     python -m book.tools.minutes --write          also update the times that the lessons state
     python -m book.tools.minutes --write locks    do that only for the named lessons
 
-The estimate covers the page from the top through the summary, without the exercises.
+The estimate covers the page from the top through the summary, without the exercises and the fold
+under "In production".
 
 - The reading speed is 175 words per minute. Most adults read English nonfiction at 175 to 300 words
   per minute, without taking notes or trying things out (M. Brysbaert, "How many words do we read
@@ -44,6 +45,7 @@ MINUTES_PER_OUTPUT = 20 / 60
 ROUNDING_MINUTES = 5
 """Reading times are rounded up to a multiple of this many minutes."""
 
+_CLOSING_FOLD = re.compile(r"(?ms)^## In production$.*?</details>")
 _SILENT_CALL = re.compile(r"close|stop|heal|expect(_\w+)?")  # these display nothing
 _HIDING_TAGS = {"hide-input", "parameters"}
 _MARKDOWN = MarkdownIt()
@@ -89,7 +91,8 @@ def reading_effort(notebook: Any) -> ReadingEffort:
             ends = [
                 x.start for x in headings(cell.source) if (x.level, x.title) == (2, "Exercises")
             ]
-            for block in _MARKDOWN.parse(cell.source[: min(ends, default=None)]):
+            text = _CLOSING_FOLD.sub("", cell.source[: min(ends, default=None)])
+            for block in _MARKDOWN.parse(text):
                 # A fence such as ```{note} is a directive, which holds prose.
                 if block.type in {"fence", "code_block"} and not block.info.startswith("{"):
                     lines += _count_lines(block.content)

@@ -30,6 +30,7 @@ def test_reading_time_is_computed_from_the_visible_content():
         new_code_cell("x = [\n\n]"),
         new_code_cell("%%redis\nPING"),
         new_markdown_cell("- Run:\n\n  ```bash\n  ls\n\n  pwd\n  ```\n\n```{note}\nA note.\n```"),
+        new_markdown_cell(f"## In production\n\n<details>\n\n{text}\n\n</details>"),
         new_markdown_cell(f"One more.\n\n## Exercises\n\n{text}"),
         new_code_cell("view"),
     ]
