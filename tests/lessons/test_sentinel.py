@@ -185,6 +185,21 @@ def test_shorter_max_lag_loses_fewer_writes():
     assert lost_seconds == sorted(set(lost_seconds))
 
 
+@plays_a_simulation
+@pytest.mark.parametrize("seed", [1, 7])  # the first partition promotes redis-2 or redis-3
+def test_only_the_first_of_three_different_partitions_loses_writes(seed):
+    watch = how_sentinels_agree.partition_view(seed).watch
+    watch.lab.close()
+    # The master is always on side A: with the minority, the majority, and no Sentinel at all.
+    assert [each.sides[each.master] for each in watch.rounds] == ["A"] * 3
+    assert [list(each.outcome.values()) for each in watch.rounds] == [
+        ["side B", "side B", "side B", "both"],
+        ["side A", "side A", "neither", "side A"],
+        ["side B", "side B", "neither", "side A"],
+    ]
+    assert [each.total > 0 for each in watch.rounds] == [True, False, False]
+
+
 def test_loss_table_puts_each_write_into_one_period():
     with SentinelLab(replicas=1, sentinels=1, quorum=1) as lab:
         writer, began = lab.writer(rate=10), lab.now

@@ -204,15 +204,18 @@ def partition_view(seed: int) -> PartitionView:
     lab = _quick_lab("sim", seed)
     view = PartitionView(lab)
     view.watch.advance_time(1)
-    for side_a in (
-        ["redis-1", "sentinel-1", "client-1"],
-        ["redis-1", "redis-2", "sentinel-1", "sentinel-2", "client-1"],
-        ["redis-1", "redis-2", "redis-3", "client-1"],
-    ):
+
+    def record(*side_a: str) -> None:
         view.watch.put("B", *view.watch.hosts)
         view.watch.put("A", *side_a)
         view.watch.split()
         view.watch.heal()
+
+    # Readers' answers are stored under a partition's number and sides.
+    record("redis-1", "sentinel-1", "client-1")
+    # That failover made redis-1 a replica, and the seed decides which server replaced it.
+    record(lab.master.name, "redis-1", "sentinel-1", "sentinel-2", "client-1")
+    record("redis-1", "redis-2", "redis-3", "client-1")
     # The lesson's text mentions this event.
     expect(any(event.kind == "-failover-abort-no-good-slave" for event in lab.log_events()))
     view.suggest(
