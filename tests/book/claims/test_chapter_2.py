@@ -249,6 +249,16 @@ def test_newer_replicas_buffer_the_writes_during_a_full_resync(advice_server):
         }[advice_server]
         until(lambda: holder.info()[field] >= 1_000_000)
         assert replica.info()["master_link_status"] == "down"  # the snapshot is still on its way
+
+        # So only a master that holds the writes itself runs into the limit.
+        client.config_set("repl-backlog-size", "16kb")  # a limit below the backlog has no effect
+        client.config_set("client-output-buffer-limit", "replica 2mb 0 0")
+        for megabytes in range(2, 6):
+            client.set("large", "x" * 1_000_000)
+            if holder is replica:
+                until(lambda size=megabytes * 1_000_000: replica.info()[field] >= size)
+        is_dropped = "overcoming of output buffer limits" in lab.log(lab.master)
+        assert is_dropped == (advice_server == REDIS_7)
         client.config_set("save", "")
 
 
