@@ -3,6 +3,7 @@
 The ioredis run and its chart are in `clients_and_passwords_charts.py`.
 """
 
+import inspect
 from collections.abc import Callable
 from typing import Any, NoReturn
 
@@ -39,19 +40,19 @@ _SetWithRetry = Callable[[redis.Redis, str, str], object]
 
 _REPLIES_MAX = 1000
 _GIVE_UP_SECONDS = 65  # the exercise's minute, plus one more attempt
+_TIMEOUT_SECONDS = 5  # how long the first exercise's client waits for a lost reply
 # These are bugs in an answer, not ways to give up, so their feedback shows the line that raised.
 _BUGS = (
     ArithmeticError,
     AttributeError,
     ImportError,
-    LookupError,
+    IndexError,
     NameError,
     RecursionError,
     TypeError,
-    ValueError,
-    redis.DataError,
-    redis.ResponseError,
 )
+# An answer may also raise these on purpose, so they count as bugs only where it must not give up.
+_LIKELY_BUGS = (LookupError, ValueError, redis.DataError, redis.ResponseError)
 
 
 def hang_view(seed: int) -> SentinelView:
@@ -178,6 +179,7 @@ def check_visit_counter(
             record_visit(other, "visit-3")
 
         def lose_reply() -> NoReturn:
+            trial.run_for(_TIMEOUT_SECONDS)
             raise redis.TimeoutError("Timeout reading from socket")
 
         def visit_and_lose_reply() -> NoReturn:
@@ -187,14 +189,24 @@ def check_visit_counter(
         total, reply_count = count_after_visit({})
         require(total == 2, tr("After two normal visits, the count is {total}.", total=total))
         require(reply_count, tr("record_visit sent nothing to Redis."))
+        _expire_keys_with_ttl(other)
+        total = int(count_visits(other) or 0)
+        require(
+            total == 2,
+            tr(
+                "Once your keys with a TTL have expired, the count is {total} instead of 2.",
+                total=total,
+            ),
+        )
         for number in range(1, reply_count + 1):
             total, _ = count_after_visit({number: lose_reply})
             require(
                 total == 2,
                 tr(
                     "Reply {number} of the second visit was lost, so the client sent the command "
-                    "again. The count is now {total} instead of 2.",
+                    "again {seconds} s later. The count is now {total} instead of 2.",
                     number=number,
+                    seconds=_TIMEOUT_SECONDS,
                     total=total,
                 ),
             )
@@ -243,6 +255,13 @@ def check_retry_loop(set_with_retry: _SetWithRetry) -> str:
     return tr("The write survived three failovers, and failed without a master.")
 
 
+def _expire_keys_with_ttl(client: redis.Redis) -> None:
+    """Delete every key that would expire, since a TTL can be too long to wait for."""
+    for key in client.scan_iter():
+        if client.pttl(key) != -1:
+            client.delete(key)
+
+
 def _intercept_replies(
     client: redis.Redis, actions: dict[int, Callable[[], object]]
 ) -> list[object]:
@@ -286,17 +305,20 @@ def _check_write_in_failover(
         try:
             elapsed = _time_write(set_with_retry, trial, "Paris")
         except Exception as error:
+            if _is_bug(error) or isinstance(error, _LIKELY_BUGS):
+                raise
+            advice = _builtin_error_advice(set_with_retry, error)
+            hung = tr("The master hung, and your function raised redis.TimeoutError.")
             require(
                 not (hangs and isinstance(error, redis.TimeoutError)),
-                tr("The master hung, and your function raised redis.TimeoutError."),
+                join_sentences([hung, advice]),
             )
             raised = tr(
                 "Your function raised {error} after {seconds:.1f} s.",
-                error=type(error).__name__,
+                error=_error_name(error),
                 seconds=trial.now - failed_at,
             )
-            require(isinstance(error, _BUGS), join_sentences([raised, _why_unwritten(trial)]))
-            raise
+            require(False, join_sentences([raised, _why_unwritten(trial), advice]))
         unwritten = tr(
             "Your function returned after {seconds:.1f} s, but the key was never written.",
             seconds=elapsed,
@@ -311,6 +333,35 @@ def _check_write_in_failover(
                 seconds=delay,
             ),
         )
+
+
+def _is_bug(error: Exception) -> bool:
+    return isinstance(error, _BUGS) or _is_bare_raise(error)
+
+
+def _is_bare_raise(error: Exception) -> bool:
+    """Return whether the error comes from a `raise` without an exception, outside of `except`."""
+    return isinstance(error, RuntimeError) and "No active exception" in str(error)
+
+
+def _error_name(error: Exception) -> str:
+    """Name an error, so that redis-py's differ from the built-in ones of the same name."""
+    name = type(error).__name__
+    return f"redis.{name}" if type(error) is getattr(redis, name, None) else name
+
+
+def _builtin_error_advice(answer: _SetWithRetry, error: Exception) -> str:
+    """Warn an answer that names the built-in namesake of the redis-py error that it let through."""
+    if not (isinstance(error, redis.RedisError) and inspect.isfunction(answer)):
+        return ""
+    named = inspect.getclosurevars(answer).builtins
+    for name in ("ConnectionError", "TimeoutError"):
+        if name in named and isinstance(error, getattr(redis, name)):
+            return tr(
+                "Python's built-in {name} is a different class, so it doesn't catch redis.{name}.",
+                name=name,
+            )
+    return ""
 
 
 def _why_unwritten(trial: SentinelLab) -> str:
@@ -329,7 +380,16 @@ def _check_write_without_master(set_with_retry: _SetWithRetry) -> None:
         began, has_raised = trial.now, False
         try:
             _time_write(set_with_retry, trial, "Nice")
-        except Exception:
+        except Exception as error:
+            if isinstance(error, UnboundLocalError) or _is_bare_raise(error):
+                error.add_note(
+                    tr(
+                        "(Python forgets a caught exception when its except block ends. To use it "
+                        "after the loop, assign it to another variable inside that block.)"
+                    )
+                )
+            if _is_bug(error):
+                raise
             has_raised = True
         require(
             trial.now - began < _GIVE_UP_SECONDS,

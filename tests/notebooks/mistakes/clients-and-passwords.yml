@@ -111,6 +111,41 @@
       check_visit_counter(record_visit, count_visits)
     says: 1 instead of 2
     exhaustive: true
+  - code: |
+      def record_visit(r, visit_id):
+          r.set(f"visit:{visit_id}", 1, ex=1)
+      def count_visits(r):
+          return len(r.keys("visit:*"))
+      check_visit_counter(record_visit, count_visits)
+    says: Once your keys with a TTL have expired, the count is 0 instead of 2
+    misjudged: true
+  - code: |
+      def record_visit(r, visit_id):
+          r.sadd("visits", visit_id)
+          r.expire("visits", 86400)
+      def count_visits(r):
+          return r.scard("visits")
+      check_visit_counter(record_visit, count_visits)
+    says: Once your keys with a TTL have expired, the count is 0 instead of 2
+    misjudged: true
+  - code: |
+      def record_visit(r, visit_id):
+          script = "if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 1) then redis.call('INCR', KEYS[2]) end"
+          r.eval(script, 2, f"seen:{visit_id}", "visits")
+      def count_visits(r):
+          return r.get("visits")
+      check_visit_counter(record_visit, count_visits)
+    says: again 5 s later. The count is now 3 instead of 2
+    misjudged: true
+  - code: |
+      def record_visit(r, visit_id):
+          script = "if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 60) then redis.call('INCR', KEYS[2]) end"
+          r.eval(script, 2, f"seen:{visit_id}", "visits")
+      def count_visits(r):
+          return r.get("visits")
+      check_visit_counter(record_visit, count_visits)
+    right: true
+    exhaustive: true
 2:
   - code: |
       import time
@@ -127,7 +162,7 @@
       def set_with_retry(r, key, value):
           r.set(key, value)
       check_retry_loop(set_with_retry)
-    says: raised ConnectionError
+    says: raised redis.ConnectionError
   - code: |
       import time
       import redis
@@ -273,3 +308,95 @@
               time.slep(1)
       check_retry_loop(set_with_retry)
     says: "in line 7: time.slep(1)"
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          for _ in range(30):
+              try:
+                  return r.set(key, value)
+              except redis.RedisError as e:
+                  time.sleep(0.5)
+          raise e
+      check_retry_loop(set_with_retry)
+    says: "in line 9: raise e (Python forgets"
+    misjudged: true
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          for _ in range(30):
+              try:
+                  return r.set(key, value)
+              except redis.RedisError:
+                  time.sleep(0.5)
+          raise
+      check_retry_loop(set_with_retry)
+    says: "in line 9: raise (Python forgets"
+    misjudged: true
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          for _ in range(30):
+              try:
+                  return r.set(key, value)
+              except redis.RedisError:
+                  time.sleep(0.5)
+          raise "no master"
+      check_retry_loop(set_with_retry)
+    says: raised TypeError
+    misjudged: true
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          for _ in range(30):
+              try:
+                  return r.set(key, value)
+              except (ConnectionError, TimeoutError):
+                  time.sleep(0.5)
+          raise RuntimeError("no master")
+      check_retry_loop(set_with_retry)
+    says: Python's built-in ConnectionError
+    misjudged: true
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          for _ in range(30):
+              try:
+                  return r.set(key, value)
+              except (redis.ConnectionError, TimeoutError):
+                  time.sleep(0.5)
+          raise RuntimeError("no master")
+      check_retry_loop(set_with_retry)
+    says: Python's built-in TimeoutError
+    misjudged: true
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          for _ in range(30):
+              try:
+                  return r.set(key, value)
+              except redis.RedisError as e:
+                  last = e
+                  time.sleep(0.5)
+          raise last
+      check_retry_loop(set_with_retry)
+    right: true
+    exhaustive: true
+  - code: |
+      import time
+      import redis
+      def set_with_retry(r, key, value):
+          for _ in range(30):
+              try:
+                  return r.set(key, value)
+              except redis.RedisError:
+                  time.sleep(0.5)
+          raise ValueError("no master")
+      check_retry_loop(set_with_retry)
+    right: true
+    exhaustive: true
