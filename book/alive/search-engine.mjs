@@ -38,6 +38,9 @@ const LEAD_LENGTH = 50; // characters before an excerpt's first match
 const HAN = /^[\u3400-\u9fff]/;
 // A run of Chinese characters, "I/O", "16,384", or a word, which may be a name such as min-replicas-to-write.
 const WORD = /[\u3400-\u9fff]+|\b[a-z]\/[a-z]\b|\d+(?:,\d{3})+\b|\d+(?:\.\d+)+|[a-z\d\u00c0-\u024f]+(?:[-_'’][a-z\d\u00c0-\u024f]+)*/gi;
+const SPELLED = /^[a-z-]{5,30}$/; // a word that is checked for typos
+const PREFIXES = ["un", "non", "de", "dis", "mis", "re", "pre", "sub"];
+const ROOT_MIN = 4; // letters; a shorter word is inside many typos by chance, as "ids" is in "reids"
 
 const isCapitals = (/** @type {string} */ word) => /^[A-Z]{2,}$/.test(word);
 const plain = (/** @type {string} */ word) => word.toLowerCase().replace(/['’]s$|['’,/]/g, "");
@@ -278,11 +281,27 @@ export function createSearch(data) {
   }
 
   /**
+   * Return the terms of the book's words that a word is built from: "lock" for "unlock", or both halves of "failback". Such a
+   * word is no typo, however close it is to "unblock" or "fallback".
+   * @param {string} word
+   */
+  function rootsOf(word) {
+    if (!SPELLED.test(word)) return undefined;
+    for (let at = 1; at <= word.length - ROOT_MIN; at++) {
+      const [head, tail] = [word.slice(0, at), word.slice(at)];
+      if (PREFIXES.includes(head) && knownForms(tail).length) return termsOf(tail);
+      // Stems would be too loose here, and take "verifiaction" for two words.
+      if (at >= ROOT_MIN && spellings.has(head) && spellings.has(tail)) return [head, tail].flatMap(termsOf);
+    }
+    return undefined;
+  }
+
+  /**
    * Return the most common among the book's words that are closest to a misspelled one.
    * @param {string} word
    */
   function corrected(word) {
-    if (!/^[a-z-]{5,30}$/.test(word)) return undefined;
+    if (!SPELLED.test(word)) return undefined;
     const swaps = [...word.slice(1)].map((next, at) => word.slice(0, at) + next + word[at] + word.slice(at + 2));
     const close = [...spellings.fuzzyGet(word, word.length > 7 ? 2 : 1)].map(([other, [term, distance]]) => ({ other, term, distance }));
     for (const other of swaps) if (spellings.has(other)) close.push({ other, term: spellings.get(other) ?? "", distance: 1 });
@@ -341,6 +360,9 @@ export function createSearch(data) {
       }
       const forms = [...typedForms(text), ...synonyms];
       if (isLast && !spellings.has(plain(text))) forms.push(...completions(plain(text)));
+      // The parts of a name in camel case are handled below.
+      const roots = forms.length || /[a-z][A-Z]/.test(text) ? undefined : rootsOf(plain(text));
+      if (roots) forms.push({ terms: roots, weight: STEM_WEIGHT });
       const word = forms.length ? undefined : corrected(plain(text));
       if (word) forms.push(...typedForms(word));
       const correction = word ? { typed: text, word } : undefined;

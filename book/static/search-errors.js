@@ -19,6 +19,12 @@
   const CONFIG_HEADING = /FATAL CONFIG FILE ERROR/;
   /** @type {Record<string, string>} redis-py's classes that aren't named after their codes. */
   const CLASS_CODES = { Response: "ERR", OutOfMemory: "OOM", BusyLoading: "LOADING", NoPermission: "NOPERM", ClusterCrossSlot: "CROSSSLOT" };
+  /** Windows words a socket's errors in its own way, and in the user's language. The page has those of Linux. */
+  const WINDOWS_WORDINGS = {
+    "Connection reset by peer": /forcibly closed by the remote host|aborted by the software in your host|远程主机强迫关闭|主机中的软件中止/g,
+    "Connection refused": /target machine actively refused it|目标计算机积极拒绝/g,
+    "connect ETIMEDOUT": /connected party did not properly respond|连接方在一段时间后没有正确答复/g,
+  };
   const QUESTION = /^(how|why|what|what's|when|which|where|who|can|could(?! not)|should|is|are|do|does|will|i|my)\s/i;
   /** What ends a clause: punctuation, a value such as an address or a path, a stack trace, or another script. */
   const CLAUSE_END = /(?<!\S)(?:\/|\S*(?:\d|\w\.\w))\S*|\bat (?=\S+\.\w)|Caused by|Redis |Valkey |[^\w\s'/-]|\B'|'\B/;
@@ -37,16 +43,24 @@
   /** The name of an exception before its message, or at the very end. A search field has no line breaks to go by. */
   const EXCEPTION = /(?<![\w.])(?:(?:\w+\.)+[A-Z]\w*|[A-Z]\w*(?:Error|Exception|Interrupt|Exit|Timeout))(?=: |$)/g;
 
-  /** @param {string} text Redis's mark before a line of its configuration counts as a word. */
-  const wordsOf = (text) => [...text.toLowerCase().match(/[a-z]+|>>>(?= ')/g) ?? []];
+  /** @param {string} text Redis's mark before a line of its configuration counts as a word, and so does port 0. */
+  const wordsOf = (text) => [...text.toLowerCase().match(/[a-z]+|>>>(?= ')|(?<=(?:^| )[\w.-]*):0(?![.:]?\w)/g) ?? []];
 
   /**
    * Put back the code that redis-py has replaced with a class, as in ReadOnlyError, or has left out.
    * @param {string} query
    */
   const withCodes = (query) => query
-    .replace(/(^|ResponseError\W+)(?=\d+ \S+:\d+)/, "MOVED ")
+    .replace(/(^|ResponseError\W+)(?=\d+ \S*:\d+)/, "MOVED ")
     .replace(/\b([A-Z][A-Za-z]+)Error\b/g, (_, name) => ` ${CLASS_CODES[name] ?? name.toUpperCase()}`);
+
+  /**
+   * Reword a query as the page would have it. Only curl writes "port" after a host, so its name may be left out.
+   * @param {string} query
+   */
+  const inPageWording = (query) => Object.entries(WINDOWS_WORDINGS)
+    .reduce((text, [wording, pattern]) => text.replace(pattern, `: ${wording}.`), withCodes(query))
+    .replace(/(?=Failed to connect to \S+ port \d)/i, "curl: ");
 
   /**
    * Return the longest run of these words that a text contains.
@@ -140,6 +154,7 @@
   function wholeLineScore({ messages, isLog, isSetup }, line) {
     if (isSetup) return CONFIG_HEADING.test(messages[0]) ? HEADING_SCORE : SETUP_SCORE;
     if (isLog) return LOG_SCORE;
+    if (line.endsWith(":0")) return CODE_SCORE; // port 0 says more than the redirect or the refusal that names it
     return line.startsWith("ERR ") ? REPLY_SCORE : WHOLE_SCORE;
   }
 
@@ -151,7 +166,7 @@
    * @param {string} pasted
    */
   function findErrors(sections, pasted) {
-    const typed = withCodes(pasted.normalize("NFKC").trim());
+    const typed = inPageWording(pasted.normalize("NFKC").trim());
     const isError = looksLikeError(pasted);
     const clauses = typed.split(CLAUSE_END);
     const query = { text: spaced(wordsOf(typed)), clauses: clauses.map(wordsOf), isQuestion: !isError && QUESTION.test(typed) };

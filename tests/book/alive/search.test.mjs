@@ -48,7 +48,7 @@ test("a word as it was typed outranks the rest of its stem, and a plural is the 
 
 test("a result says which typos were corrected", () => {
   const search = searchIn({ page: "fallback cluster" });
-  assert.deepEqual(["Failback cluster", "fallbacks clus"].map((query) => search(query)[0].corrections), [[{ typed: "Failback", word: "fallback" }], []]);
+  assert.deepEqual(["Falback cluster", "fallbacks clus"].map((query) => search(query)[0].corrections), [[{ typed: "Falback", word: "fallback" }], []]);
 });
 
 test("a folded answer is found, but not shown", () => {
@@ -72,6 +72,13 @@ test("a typo finds the closest word, and of two the more common one", () => {
   finds({ cluster: "cluster", sentinel: "sentinel", rare: "batch", common: "latch latch", slot: "slot", far: "sentinalxy sentinalxy" }, {
     "clustr ": "cluster", "clsuter ": "cluster", "clostar ": "", "santinol ": "sentinel", "sentinal ": "sentinel", "xatch ": "common", "batch ": "rare", "slut ": "",
   });
+});
+
+test("a word that is built from the book's words finds those, and is not corrected", () => {
+  const book = { lock: "lock", unblock: "unblock", load: "load", both: "fail back", half: "back", fallback: "fallback", redis: "redis", ids: "ids" };
+  const expected = { "unlock ": "lock", Unlocked: "lock", "reload ": "load", "failback ": "both", "reids ": "redis", "unblok ": "unblock" };
+  finds(book, expected);
+  assert.deepEqual(Object.keys(expected).flatMap((query) => searchIn(book)(query)[0].corrections).map(({ word }) => word), ["redis", "unblock"]);
 });
 
 test("words are found whether they are written together or apart", () => {

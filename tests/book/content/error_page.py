@@ -26,6 +26,8 @@ LOG_LINES = {line: title for title, (lines, _) in LOG_SECTIONS.items() for line 
 SETUP_LINES = {line: title for title, (lines, _) in SETUP_SECTIONS.items() for line in lines}
 STALE_REPLICA = "A replica is too stale to take over"
 UNRUN_CELL = "A cell hasn't run"
+NO_SERVICE = "The Spring Boot service isn't running"
+NO_ADDRESS = "A node has no address"
 
 _VALUES = (
     {"Redis": "Redis", "slot": "3999", "host": "127.0.0.1", "port": "6381", "": "10.0.0.7:6379"},

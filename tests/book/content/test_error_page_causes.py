@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -16,6 +17,7 @@ from redis.retry import Retry
 from book.tools.lessons import lessons
 from redislab.worlds.real.ports import free_port
 from tests.book.content.error_page import (
+    NO_ADDRESS,
     SECTIONS,
     SETUP_SECTIONS,
     STALE_REPLICA,
@@ -29,7 +31,7 @@ from tests.book.content.test_error_page import send, wrong_steps
 from tests.conventions.source_files import ROOT
 from tests.notebooks.kernel import kernel_for
 from tests.servers import HOST, Wire, real_server, started
-from tests.versions.advice import REDIS_7, on_every_server
+from tests.versions.advice import REDIS_7, VALKEY, on_every_server
 from tests.waiting import until
 
 pytestmark = pytest.mark.integration
@@ -139,6 +141,77 @@ def test_a_replica_that_never_synced_takes_over_only_by_hand(tmp_path):
         )
         assert wrong_steps(replica, "CLUSTERDOWN: SET a 1\nCLUSTER FAILOVER TAKEOVER") == []
         until(lambda: not send(replica, "SET a 1"))
+
+
+@pytest.mark.redis
+@pytest.mark.node
+@on_every_server()
+def test_a_node_in_another_folder_has_no_address_until_it_is_back(advice_server):
+    with contextlib.ExitStack() as stack:
+        (first, _, last), (wire, _, owner), _ = three_masters(stack)
+        folder = owner.call(b"CONFIG", b"GET", b"dir").items[1].text.decode()
+        last.process.terminate()
+        last.process.wait()
+        with started(last.process.args, last.port):
+            until(lambda: "noaddr" in text(wire, "CLUSTER NODES"))
+            argv = ["redis-cli", "-c", "-p", str(first.port), "GET", "a"]
+            followed = subprocess.run(argv, capture_output=True, text=True, check=False).stderr
+            outputs = [send(wire, "GET a"), followed, text(wire, "CLUSTER NODES")]
+        if advice_server == VALKEY:
+            assert section_of(outputs[0]) == "CLUSTERDOWN"
+            del outputs[:2]
+        else:
+            assert_explained("\n".join(outputs), NO_ADDRESS)
+        assert wrong_first_results(dict.fromkeys(outputs, NO_ADDRESS)) == {}
+        with started([*last.process.args, "--dir", folder], last.port) as back, Wire(back) as owner:
+            until(lambda: send(wire, "GET a") == f"MOVED {SLOT} {HOST}:{last.port}")
+            until(lambda: not send(owner, "SET a 1"))
+
+
+@pytest.mark.redis
+@on_every_server()
+def test_a_node_without_its_folder_exits_when_it_saves_its_configuration(tmp_path):
+    folder = tmp_path / "node"
+    folder.mkdir()
+    with contextlib.ExitStack() as stack:
+        node, wire, _ = cluster_node(stack, "--dir", str(folder))
+        assert not send(wire, "CLUSTER SAVECONFIG")  # the port opens before the first save
+        shutil.rmtree(folder)
+        assert not send(wire, "PING")
+        wire.send(b"CLUSTER", b"ADDSLOTS", b"0")
+        until(lambda: node.process.poll() is not None)
+
+
+@pytest.mark.redis
+@pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
+@on_every_server()
+def test_running_sentinels_have_no_quorum_until_they_announce_what_they_bind(tmp_path):
+    bound, ports = "127.0.0.2", [free_port() for _ in range(3)]
+
+    def start(stack, *lines):
+        for port in ports:
+            config = tmp_path / f"{port}.conf"
+            with config.open("a", encoding="utf-8") as file:
+                print(f"bind {bound}", f"port {port}", *lines, sep="\n", file=file)
+            argv = ["redis-server", config, "--sentinel"]
+            process = stack.enter_context(subprocess.Popen(argv, stdout=subprocess.DEVNULL))
+            stack.callback(process.kill)
+
+    def ask(*words):
+        argv = ["redis-cli", "-h", bound, "-p", str(ports[0]), "SENTINEL", *words, "m"]
+        return subprocess.run(argv, capture_output=True, text=True, check=False).stdout.strip()
+
+    with real_server() as master:
+        with contextlib.ExitStack() as stack:
+            monitor = f"sentinel monitor m {HOST} {master.port} 2"
+            start(stack, monitor, "sentinel down-after-milliseconds m 1000")
+            until(lambda: ask("SENTINELS").count(f"ip\n{HOST}\n") == 2)
+            until(lambda: ask("CKQUORUM").startswith("NOQUORUM 1 usable"))
+            assert section_of(ask("CKQUORUM")) == "NOQUORUM"
+        with contextlib.ExitStack() as stack:
+            start(stack, f"sentinel announce-ip {bound}")
+            until(lambda: ask("SENTINELS").count(f"ip\n{bound}\n") == 2)
+            until(lambda: ask("CKQUORUM").startswith("OK 3 usable"))
 
 
 @pytest.mark.redis

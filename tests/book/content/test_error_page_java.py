@@ -2,6 +2,8 @@
 
 import contextlib
 import re
+import shutil
+import socket
 import subprocess
 import zipfile
 
@@ -9,10 +11,20 @@ import pytest
 
 from benchmarks.clients import programs
 from redislab.worlds.real.ports import free_port
-from tests.book.content.error_page import MESSAGES, PLACEHOLDER, SECTIONS, pattern_of, run_search
+from tests.book.content.error_page import (
+    MESSAGES,
+    NO_SERVICE,
+    PLACEHOLDER,
+    SECTIONS,
+    SETUP_SECTIONS,
+    pattern_of,
+    run_search,
+    wrong_first_results,
+)
 from tests.book.content.test_error_page import send
 from tests.book.content.test_error_page_causes import cluster_node, sentinel
 from tests.conventions.source_files import ROOT
+from tests.examples.packages import SPRING_LIBRARIES
 from tests.examples.test_clients import require
 from tests.servers import HOST, real_server
 
@@ -49,6 +61,7 @@ MISTAKES = {
     "jedis-cluster {empty}": [GIVES_UP, GAPS],
     "redisson-cluster {half}": [GAPS],
     "lettuce-unknown-node {half}": ["Lettuce doesn't know a node"],
+    "redisson-full-pool {plain}": ["The pool is exhausted"],
 }
 # The beginnings of the messages that those mistakes don't cause.
 ONLY_IN_JARS = (
@@ -96,6 +109,29 @@ def test_the_stack_trace_of_a_first_mistake_finds_its_section(tmp_path):
     messages = [each for title in only_java for each in SECTIONS[title][0]]
     unseen = [each for each in messages if not re.search(pattern_of(each), output)]
     assert [each for each in unseen if not each.startswith(ONLY_IN_JARS)] == []
+
+
+@pytest.mark.node
+@pytest.mark.timeout(600)
+def test_the_slips_of_a_spring_boot_ending_find_their_section(tmp_path, monkeypatch):
+    SPRING_LIBRARIES.require()
+    monkeypatch.setenv("JDK_JAVA_OPTIONS", " ".join(programs.JVM_OPTIONS))
+    example, built = ROOT / "examples/spring-boot", shutil.ignore_patterns("target")
+    service = shutil.copytree(example, tmp_path / "spring-boot", ignore=built)
+    mvn = ["mvn", "--batch-mode", "spring-boot:run"]
+    with socket.create_server((HOST, 0)) as taken:
+        options = f"--server.address={HOST} --server.port={taken.getsockname()[1]}"
+        options += f" --spring.data.redis.port={free_port()}"
+        slips = [
+            (tmp_path, [*mvn, "--offline"]),
+            (service, [*mvn, f"-Dspring-boot.run.arguments={options}"]),
+            (tmp_path, ["curl", "-sS", "-X", "POST", f"localhost:{free_port()}/apple/views"]),
+        ]
+        for line, (folder, command) in zip(SETUP_SECTIONS[NO_SERVICE][0], slips, strict=True):
+            done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+            pasted = " ".join((done.stdout + done.stderr).split())
+            assert re.search(pattern_of(line), pasted), pasted
+            assert wrong_first_results({pasted: NO_SERVICE}) == {}
 
 
 def test_the_other_messages_are_in_the_libraries():

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.book.content.error_page import (
+    NO_ADDRESS,
     PLACEHOLDER,
     SECTIONS,
     STALE_REPLICA,
@@ -97,6 +98,20 @@ VARIANTS = {
     "redis.exceptions.ReadOnlyError": "READONLY",
     "server:OutOfMemoryError": "OOM",
     "12182 10.1.2.3:7002": "MOVED",
+    "MOVED 0 :7002": "MOVED",
+    "MOVED 7 10.1.2.3:7002 from /[0:0:0:0:0:0:0:1]:7000 at 10:00:05": "MOVED",
+    "12182 :0": NO_ADDRESS,
+    "10ae8a00 :0@0 slave,fail,noaddr - 1799549001995 1799549000674 3 disconnected": NO_ADDRESS,
+    "Unable to acquire connection": "The pool is exhausted",
+    "远程主机强迫关闭了一个现有的连接": "Connection closed",
+    "RedisException: java.io.IOException: 远程主机强迫关闭了一个现有的连接。": "Connection closed",
+    "java.io.IOException: 你的主机中的软件中止了一个已建立的连接。": "Connection closed",
+    "An existing connection was forcibly closed by the remote host": "Connection closed",
+    "An established connection was aborted by the software in your host": "Connection closed",
+    "Error 10061 connecting to localhost:6379. 由于目标计算机积极拒绝": "Connection refused",
+    "because the target machine actively refused it": "Connection refused",
+    "[WinError 10060] 由于连接方在一段时间后没有正确答复": "Timed out",
+    "because the connected party did not properly respond after a period of time": "Timed out",
     "ERR Error running script (call to f_1): @user_script:1: -OOM command not allowed": "OOM",
     "ERR Target instance replied with error: BUSYKEY Target key name already exists.": "BUSYKEY",
     "Unable to connect to Redis\nCaused by: NOAUTH Authentication required.": "NOAUTH",

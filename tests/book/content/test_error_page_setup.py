@@ -6,6 +6,7 @@ import pytest
 
 from book.tools.lessons import lessons
 from tests.book.content.error_page import (
+    NO_SERVICE,
     SETUP_LINES,
     UNRUN_CELL,
     pasted_log_lines,
@@ -47,9 +48,14 @@ FRAGMENTS = {
     "Can't resolve instance hostname": "Sentinel can't resolve a host name",
     "zsh: command not found: redis-cli": "The program isn't installed",
     "No such file or directory": "The folder is missing",
+    "Port 8080 was already in use": NO_SERVICE,
+    "No plugin found for prefix": NO_SERVICE,
+    "Failed to connect to localhost port 8080 after 0 ms: Could not connect to server": NO_SERVICE,
+    "curl: (7) Failed to connect to localhost port 8080: Connection refused": NO_SERVICE,
     # These resemble setup errors.
     ">>> r.get() ResponseError: wrong number of arguments for 'get' command": "Syntax error",
     "Failed to load certificate: a.crt: No such file or directory": "A certificate is rejected",
+    "Failed to connect to localhost:6379. Check the port.": "Connection refused",
     "ERR No such master with that name": "No master found",
 }
 
@@ -86,7 +92,8 @@ def test_real_mistakes_print_every_line_and_their_output_finds_its_section(advic
     def source_of(line):
         return next((ONLY_FROM[start] for start in ONLY_FROM if line.startswith(start)), REDIS_7)
 
-    from_shell = [line for line, title in SETUP_LINES.items() if title != UNRUN_CELL]
+    tested_elsewhere = {UNRUN_CELL, NO_SERVICE}
+    from_shell = [line for line, title in SETUP_LINES.items() if title not in tested_elsewhere]
     assert {line for line in from_shell if source_of(line) == advice_server} - printed == set()
 
 

@@ -79,6 +79,17 @@ public final class ClientMistakes {
         config.useClusterServers().addNodeAddress(HOST + ":" + port).setRetryAttempts(0);
         Redisson.create(config);
       }
+      case "redisson-full-pool" -> {
+        config
+            .useSingleServer()
+            .setAddress("redis://" + HOST + ":" + port)
+            .setConnectionMinimumIdleSize(1)
+            .setConnectionPoolSize(1)
+            .setRetryAttempts(0);
+        var redisson = Redisson.create(config);
+        redisson.getBlockingQueue("jobs").takeAsync(); // keeps the only connection
+        redisson.getBucket("a").get();
+      }
       default -> throw new AssertionError(client);
     }
   }
