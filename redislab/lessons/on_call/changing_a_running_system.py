@@ -25,7 +25,6 @@ __all__ = [
     "opening_view",
     "rdb_versions_figure",
     "repeat_move",
-    "reused_address_figure",
 ]
 
 
@@ -184,56 +183,6 @@ def repeat_move(move_and_meet: Callable[[WorldName], object], world: WorldName) 
     expect(
         re.findall(r"cluster_state:(\w+)", printed.getvalue()) == ["fail"] * 3 + ["ok"] * 3,
         tr("All three nodes are down after the move, and up after CLUSTER MEET."),
-    )
-
-
-def reused_address_figure() -> Figure:
-    """Show, in the lesson's four steps, how a shard's keys are lost to a reused address."""
-    sentences = {
-        1: tr("redis-4 still has its master's old address, which now belongs to redis-2."),
-        2: tr("redis-4 syncs from its master's old address, so it gets the keys of redis-2."),
-        3: tr("A failover makes redis-4 the master of shard A, with the keys of shard B."),
-        4: tr("redis-1 syncs from redis-4, and no node has the keys of shard A any more."),
-    }
-
-    def draw(step: int) -> Outcome:
-        is_promoted = step >= 3
-        first = Node("redis-1", "replica" if is_promoted else "master", 0.2, 0, "10.0.0.7")
-        second = Node("redis-2", "master", 0.8, 0, "10.0.0.1", "amber")
-        fourth = (
-            Node("redis-4", "master", 0.5, 1)
-            if is_promoted
-            else Node("redis-4", "replica", 0.5, 1, tr("follows {address}", address=second.status))
-        )
-        links = {
-            1: [Link(fourth, second, "amber")],
-            2: [Link(second, fourth, "red", "arrow")],
-            3: [Link(fourth, first, "gray")],
-            4: [Link(fourth, first, "red", "arrow")],
-        }
-
-        def keys(name: str, owned: str, held: str) -> Boxes:
-            text = (
-                tr("keys of shard {shard}", shard=held)
-                if held == owned
-                else tr("{held} instead of {owned}", held=held, owned=owned)
-            )
-            return Boxes(name, [(held, "teal" if held == owned else "red")] * 3, text)
-
-        return Outcome(
-            sentences[step],
-            Network(sentences[step], [first, second, fourth], links[step]),
-            keys("redis-1", "A", "B" if step >= 4 else "A"),
-            keys("redis-4", "A", "B" if step >= 2 else "A"),
-            keys("redis-2", "B", "B"),
-            good=None if step == 1 else False,
-        )
-
-    return Figure(
-        tr("Whose keys does the replica copy?"),
-        draw,
-        Slider(tr("after step"), list(sentences), start=2),
-        source=tr("A drawing of the four steps above. An arrow is a full resync."),
     )
 
 

@@ -5,6 +5,7 @@ Where the number of Sentinels doesn't matter there is only one, so no vote can s
 
 import pytest
 
+from redislab import SentinelLab
 from tests.containers.pods import SENTINEL, SERVER, open_network
 from tests.versions.advice import on_every_server
 from tests.waiting import until
@@ -218,6 +219,19 @@ def test_tilt_delays_the_failover_until_dns_has_recovered(network):
     network.publish()
     sentinel.wait_for_log("+switch-master")
     assert sentinel.log().index("-tilt #tilt mode exited") < sentinel.log().index("+sdown master")
+
+
+@pytest.mark.exhaustive
+def test_no_replica_is_promoted_after_a_tilt_longer_than_ten_times_down_after():
+    with SentinelLab("redis", replicas=1, sentinels=1, quorum=1, down_after_ms=1000) as lab:
+        lab.pause("sentinel-1")
+        lab.kill("redis-1")
+        lab.run_for(2.5)
+        lab.resume("sentinel-1")
+        lab.wait_until(lambda _: "no-good-slave" in lab.log("sentinel-1"), timeout=90, every=1)
+        log = lab.log("sentinel-1")
+        assert log.index("-tilt #tilt mode exited") < log.rindex("+sdown master")
+        assert "+switch-master" not in log
 
 
 @pytest.mark.exhaustive
