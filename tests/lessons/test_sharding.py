@@ -30,12 +30,10 @@ def test_growing_cluster_opens_with_132_connections():
 
 
 @pytest.mark.parametrize("world", ["sim", "live"])
-def test_without_redis_a_recording_shows_that_a_list_migrates_faster(world, capsys):
+def test_without_redis_a_recording_shows_that_the_source_waits_longer(world, capsys):
     stalls, server = limits_of_gossip.measure_migrations(world, has_redis=False)
     assert f"Recorded earlier on {server}" in capsys.readouterr().out
-    big_list, big_set = (stall for stall in stalls if stall.elements == 200_000)
-    assert big_set.source > big_set.target
-    assert big_set.source > 5 * big_list.source
+    assert stalls[-1].source > stalls[-1].target
 
 
 def test_newcomer_does_not_fail():
@@ -54,7 +52,7 @@ def test_gossip_overtakes_the_bitmap_at_200_nodes():
 
 @pytest.mark.end_to_end
 def test_modeled_traffic_stays_below_the_bound():
-    *modeled, largest = limits_of_gossip.traffic_table(limits_of_gossip.traffic_curves(7)[15]).rows
+    *modeled, largest = limits_of_gossip.traffic_table(limits_of_gossip.traffic_runs(7)).rows
     assert [row[0] for row in modeled] == [12, 100, 200]
     assert all(int(model) <= int(bound) for _, model, _, bound, _ in modeled)
     assert largest[:2] == (1000, "\N{EN DASH}")
@@ -62,11 +60,14 @@ def test_modeled_traffic_stays_below_the_bound():
 
 @pytest.mark.end_to_end
 def test_news_reaches_every_node_and_the_fastest_run_comes_first():
-    figure = limits_of_gossip.news_figure(limits_of_gossip.discovery_runs(7))
+    heard, traffic = limits_of_gossip.discovery_runs(7), limits_of_gossip.traffic_runs(7)
+    figure = limits_of_gossip.news_figure(heard, traffic)
     for outcome in figure.outcomes.values():
         ends = [curve.points[-1] for curve in outcome.marks]
         assert ends == sorted(ends)
         assert [percent for _, percent in ends] == [100] * 3
+    assert "passes the news on 0.5 times a second" in figure.outcomes[25,].sentence
+    assert "passes the news on 1.0 times a second" in figure.outcomes[100,].sentence
 
 
 def test_rings_end_with_the_shares_that_the_text_describes():

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from redis.crc import key_slot
@@ -28,7 +28,7 @@ from redislab.views import (
 from redislab.views.sliders import Color
 
 if TYPE_CHECKING:
-    from redislab.experiments.big_key import MigrationStall, ValueType
+    from redislab.experiments.big_key import MigrationStall
 
 __all__ = [
     "check_bus_budget",
@@ -44,18 +44,15 @@ __all__ = [
     "opening_view",
     "print_growth",
     "time_detections",
-    "traffic_curves",
+    "traffic_runs",
     "traffic_table",
 ]
 
-# The fields of `MigrationStall` after `world`, from `time_migrations` on Redis 7.0.15.
-_RECORDED_MIGRATIONS: tuple[tuple[ValueType, int, int, float, float, float], ...] = (
-    ("list", 2000, 10_084, 0.0017, 0.0005, 0.0026),
-    ("list", 20_000, 99_588, 0.0037, 0.0028, 0.0018),
-    ("list", 200_000, 999_461, 0.0259, 0.0239, 0.0188),
-    ("sorted set", 2000, 58_013, 0.0017, 0.0004, 0.0012),
-    ("sorted set", 20_000, 580_016, 0.0092, 0.0085, 0.0024),
-    ("sorted set", 200_000, 5_800_016, 0.1491, 0.1444, 0.0914),
+# The fields of `MigrationStall` after `kind`, from `time_migrations` on Redis 7.0.15.
+_RECORDED_MIGRATIONS = (
+    (2000, 58_013, 0.0017, 0.0004, 0.0012),
+    (20_000, 580_016, 0.0092, 0.0085, 0.0024),
+    (200_000, 5_800_016, 0.1491, 0.1444, 0.0914),
 )
 
 _KeyFor = Callable[[int], str | bytes]
@@ -126,19 +123,17 @@ def message_figure() -> Figure:
     )
 
 
-def traffic_curves(seed: int) -> dict[float, list[gossip.Traffic]]:
-    """Model the bus traffic of growing clusters, for node timeouts of 15 seconds and 1 second."""
-    return {
-        15.0: [gossip.traffic(nodes, 15.0, seed=seed) for nodes in (6, 12, 20, 50, 100, 200)],
-        1.0: [gossip.traffic(nodes, 1.0, seed=seed, seconds=2) for nodes in (6, 12, 20, 50)],
-    }
+def traffic_runs(seed: int) -> dict[int, gossip.Traffic]:
+    """Model the bus traffic with a 15-second timeout, for each size of cluster that we discuss."""
+    return {nodes: gossip.traffic(nodes, 15.0, seed=seed) for nodes in (12, 20, 25, 50, 100, 200)}
 
 
-def traffic_table(runs: Iterable[gossip.Traffic]) -> Table:
-    """Compare what a node sends in runs with a 15-second timeout with the upper bound."""
-    modeled = {run.nodes: run for run in runs}
-    # The lesson's text says that each of 100 nodes receives about ten messages a second.
+def traffic_table(modeled: Mapping[int, gossip.Traffic]) -> Table:
+    """Compare what a node sends in the `traffic_runs` with the upper bound."""
+    # The lesson's text says that each of 100 nodes sends about ten messages a second, and that
+    # gossip saves most of the pings among 200.
     expect(8 < modeled[100].messages_per_node < 12)
+    expect(modeled[200].messages_per_node < gossip.max_messages_per_node(200) / 2)
     rows = []
     for nodes in (12, 100, 200, 1000):
         bound, run = gossip.max_messages_per_node(nodes), modeled.get(nodes)
@@ -167,8 +162,12 @@ def discovery_runs(seed: int) -> dict[int, list[list[float]]]:
     }
 
 
-def news_figure(heard: Mapping[int, Sequence[Sequence[float]]]) -> Figure:
+def news_figure(
+    heard: Mapping[int, Sequence[Sequence[float]]], modeled: Mapping[int, gossip.Traffic]
+) -> Figure:
     """Plot the share of nodes that know a newcomer over time, for the `discovery_runs`."""
+    # The lesson's text says that each of 25 nodes sends about four messages a second.
+    expect(3.5 < modeled[25].messages_per_node < 4.5)
     styles: list[tuple[str, Color]] = [
         (tr("fastest run"), "teal"),
         (trc("one of three runs", "median"), "blue"),
@@ -176,7 +175,7 @@ def news_figure(heard: Mapping[int, Sequence[Sequence[float]]]) -> Figure:
     ]
 
     def draw(nodes: int) -> Outcome:
-        median = heard[nodes][1]
+        median, messages = heard[nodes][1], modeled[nodes].messages_per_node
         curves = []
         for run, (label, color) in zip(heard[nodes], styles, strict=True):
             points = [(at, 100 * count / len(run)) for count, at in enumerate(run, 1)]
@@ -184,12 +183,15 @@ def news_figure(heard: Mapping[int, Sequence[Sequence[float]]]) -> Figure:
         return Outcome(
             tr(
                 "In the median run, half of the {nodes} nodes know after {half:.1f} s, and the "
-                "last after {last:.1f} s. A message mentions only {mentioned} nodes, so a "
-                "straggler can get many messages before one names the newcomer.",
+                "last after {last:.1f} s. A node sends {messages:.1f} messages a second, and each "
+                "mentions {mentioned} of the {nodes} nodes, so it passes the news on {rate:.1f} "
+                "times a second.",
                 nodes=nodes,
                 half=median[nodes // 2 - 1],
                 last=median[-1],
+                messages=messages,
                 mentioned=gossip.entries(nodes),
+                rate=messages * gossip.entries(nodes) / nodes,
             ),
             *curves,
         )
@@ -207,6 +209,7 @@ def news_figure(heard: Mapping[int, Sequence[Sequence[float]]]) -> Figure:
 def newcomer_view(seed: int) -> GossipView:
     """Record twelve nodes that learn of a thirteenth by gossip."""
     view = GossipView(12, 5.0, seed=seed, title=tr("A node joins"))
+    view.recorder.set_meta(newcomer=True)
     view.run_for(1)
     view.add()
     view.run_for(5)
@@ -215,15 +218,13 @@ def newcomer_view(seed: int) -> GossipView:
     return view
 
 
-def time_migrations(world: WorldName) -> list[MigrationStall]:
-    """Migrate lists and then sorted sets of growing sizes, in "live" or "redis"."""
+def time_migrations() -> list[MigrationStall]:
+    """Migrate sorted sets of growing sizes between two Redis servers."""
     from redislab.experiments.big_key import ServerPair
 
-    kinds: list[ValueType] = ["list", "sorted set"]
-    sizes = [2_000, 20_000, 200_000] if world == "redis" else [2_000, 20_000]
-    with ServerPair(world, own_process=True) as pair:
+    with ServerPair("redis", own_process=True) as pair:
         # On a busy machine, a single move can put the waits in the wrong order.
-        return [pair.move(kind, size, times=3) for kind in kinds for size in sizes]
+        return [pair.move("sorted set", size, times=3) for size in (2_000, 20_000, 200_000)]
 
 
 def compare_with_model(seconds: float, seed: int) -> tuple[float, str]:
@@ -293,16 +294,17 @@ def time_detections(seed: int) -> dict[int, float]:
 def measure_migrations(world: WorldName, *, has_redis: bool) -> tuple[list[MigrationStall], str]:
     """Time the migrations on Redis, or return a recording, and print and return the server.
 
-    Our own server has no packed lists, so it can't show what a key's type costs.
+    Our own server is much slower, so it can't show how big a key must be to outlast a timeout.
     """
     from redislab.experiments.big_key import MigrationStall
 
     if world != "redis" and not has_redis:
         print(tr("Recorded earlier on Redis 7.0.15, which isn't installed here"))
-        return [MigrationStall("redis", *row) for row in _RECORDED_MIGRATIONS], "Redis 7.0.15"
+        recorded = [MigrationStall("redis", "sorted set", *row) for row in _RECORDED_MIGRATIONS]
+        return recorded, "Redis 7.0.15"
     server = server_here()
     print(tr("Measured on {server}", server=server))
-    return time_migrations("redis"), str(server)
+    return time_migrations(), str(server)
 
 
 @exercise

@@ -4,9 +4,11 @@
 // is amber when it is older than half of the timeout. Under both, how many messages a node sends
 // in a second, over the whole run, and when nodes joined or fell silent. An opening lab begins with
 // only the circle, and bars that compare its connections with those of larger clusters.
+// A view about a newcomer shows only who knows it instead of the matrix, unless a node is frozen.
 //
 // meta: {names: [every node that there ever was], founders: how many there were at first, timeout (s), most: messages a second of each node
-// if nobody believed anybody, growth: whether to draw those bars outside an opening, too}.
+// if nobody believed anybody, growth: whether to draw those bars outside an opening, too,
+// newcomer: whether the view is about the newest node}.
 // state: {ages: [[tenths of a second, -1: none]], how: [a letter for
 // each: - itself, . not known, p had a PONG, g learned through gossip, s fail?, x fail], sent: [[from,
 // to, r (at random) d (due) f (verdict), whether it was answered]], silent: [number], trusts, rate:
@@ -39,6 +41,7 @@ const color = (name) => `var(--rl-${name})`;
 const mixed = (name, share) => `color-mix(in srgb, ${color(name)} ${Math.round(100 * share)}%, var(--rl-panel))`;
 
 const heading = (y, text) => svg("text", { y, style: "font-weight: 600" }, text);
+const cellStyle = (fill, isUnknown) => `fill: ${fill}${isUnknown ? "; stroke: var(--rl-violet); stroke-dasharray: 2 2" : ""}`;
 // How many pairs of a node and another one have one of these letters.
 const countOf = (state, letters) => [...state.how.join("")].filter((letter) => letters.includes(letter)).length;
 
@@ -134,6 +137,23 @@ function growth(state, width) {
   return { parts: [heading(12, tr("Connections, two for each pair")), ...bars, note(0, 168, tr("Twice the nodes, four times the connections"), "ink")], height: 174 };
 }
 
+// The matrix's column for the newest node, as a box for each older one.
+function whoKnows(state, width, names) {
+  const newest = names.length - 1;
+  const [perRow, rowHeight] = [4, 34];
+  const cell = Math.min(72, width / perRow);
+  const boxes = state.how.slice(0, newest).map((letters, number) => {
+    const knows = (letters[newest] ?? ".") !== ".";
+    const [x, y] = [cell * (number % perRow), 24 + rowHeight * Math.floor(number / perRow)];
+    const pair = { node: names[number], other: names[newest] };
+    return svg("g", {},
+      svg("title", {}, knows ? tr("{node} knows {other}", pair) : tr("{node} does not know {other}", pair)),
+      svg("rect", { x: x + 1, y, width: cell - 6, height: rowHeight - 6, rx: 3, style: cellStyle(knows ? mixed("blue", 0.4) : "none", !knows) }),
+      note(x + cell / 2 - 2, y + 18, knows ? `${pair.node} ✓` : pair.node, "ink", "middle"));
+  });
+  return { parts: [heading(12, tr("Who has heard of {node}", { node: names[newest] })), ...boxes], height: 24 + rowHeight * Math.ceil(newest / perRow) };
+}
+
 export default {
   player: true,
   events: true,
@@ -225,7 +245,7 @@ export default {
       return { parts, height: begin + count * row };
     }
 
-    const cellStyle = (fill, isUnknown) => `fill: ${fill}${isUnknown ? "; stroke: var(--rl-violet); stroke-dasharray: 2 2" : ""}`;
+    const isAboutNewcomer = (state) => meta.newcomer && meta.names.length > meta.founders && !state.silent.length;
 
     // The signs of the frames around this one count too, or the legend would flicker.
     function legend(index) {
@@ -236,8 +256,10 @@ export default {
       const box = (text, fill, sign = "") => [text,
         svg("rect", { x: -7, y: -7, width: 14, height: 14, rx: 2, style: cellStyle(fill, fill === "none") }),
         note(0, 4, sign, "ink", "middle")];
+      const messages = [mark(tr("random PING"), "r"), mark(tr("overdue PING"), "d"), mark(tr("broadcast"), "f")];
+      if (isAboutNewcomer(frames[index].state)) return messages.filter(Boolean);
       return [
-        mark(tr("random PING"), "r"), mark(tr("overdue PING"), "d"), mark(tr("broadcast"), "f"),
+        ...messages,
         has("p") && box(trc("PONG", "direct"), mixed("blue", 0.4)), has("g") && box(trc("PONG", "gossip"), mixed("violet", 0.4)),
         isOverdue && box(trc("PONG", "overdue"), mixed("amber", 0.2)), has(".") && box(trc("PONG", "unknown"), "none"),
         has("s") && box("PFAIL", mixed("amber", 0.42), "?"), has("x") && box("FAIL", mixed("red", 0.42), "×"),
@@ -280,7 +302,8 @@ export default {
       const margin = Math.max(width - 740, 0) / 2;
       const parts = circle(state, wide ? margin : (width - size) / 2, size, isSimple);
       let end = size;
-      const panels = [(opening || meta.growth) && growth, !isSimple && matrix].filter(Boolean);
+      const knowledge = isAboutNewcomer(state) ? (shown, room) => whoKnows(shown, room, meta.names) : matrix;
+      const panels = [(opening || meta.growth) && growth, !isSimple && knowledge].filter(Boolean);
       panels.forEach((panel, at) => {
         const isBeside = wide && !at;
         const left = isBeside ? margin + size + 32 : margin;

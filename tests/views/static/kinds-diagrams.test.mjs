@@ -294,6 +294,13 @@ test("a cell of the matrix has the age and the source of a node's news", () => e
   deepEqual([label?.textContent ?? "", colorOf(box), /dasharray/.test(box.getAttribute("style"))], [text, fill, title.includes("not know")]);
 }));
 
+test("a view about a newcomer shows only who knows it, until a node freezes", () => each([
+  [{ how: ["-p", "p-"] }, [0, 2, 0]], [{ how: ["-pp", "p-.", "p.-"] }, [1, 1, 0]], [{}, [2, 0, 0]], [{ silent: [0] }, [0, 0, 3]],
+], async (state, counts) => {
+  const view = await gossip(state, { meta: { ...GOSSIP, newcomer: true } });
+  deepEqual(["n. knows n3", "n. does not know n3", "n. itself"].map((title) => view.titled(title).length), counts);
+}));
+
 test("gossip draws unanswered pings dashed, marks past events, and opens a node's menu", () => each([[340], [900]], async (width) => {
   /** @type {string[]} */
   const picks = [];
