@@ -17,6 +17,9 @@ _TIME_UNITS = ((86_400, "days"), (3600, "hours"), (60, "minutes"), (1, "seconds"
 """The length in seconds and the name of each time unit, largest first."""
 _WORDS_FROM = 1e6
 """The smallest number that is written with a word, such as "million"."""
+_CLOSE_RATIO = 1.02
+"""Below this ratio, two texts may name the same amount, as "2 days" and "48 hours" do."""
+_MAX_DECIMALS = 12
 _COUNTED: dict[str, Callable[[float, str], str]] = {
     "days": lambda n, text: trn("{number} day", "{number} days", n, number=text),
     "hours": lambda n, text: trn("{number} hour", "{number} hours", n, number=text),
@@ -39,46 +42,62 @@ _COUNTED: dict[str, Callable[[float, str], str]] = {
 """For each unit that is counted, a function of the count and its formatted number."""
 
 
-def format_number(value: float) -> str:
-    """Format a number with at most three significant digits, or as an integer from 100 up."""
+def format_number(value: float, decimals: int | None = None) -> str:
+    """Format a number with at most three significant digits, or as an integer from 100 up.
+
+    With `decimals`, round it to that many instead, and use no word such as "million".
+    """
     if math.isinf(value):
         return tr("infinitely many")
-    if value >= _WORDS_FROM:
+    if decimals is None and value >= _WORDS_FROM:
         size, word = max(each for each in _number_words() if each[0] <= value)
         return join_sentences([format_number(value / size), word])
-    digits = 0 if value >= 99.95 else 1 if value >= 9.995 else 2
+    digits = _usual_decimals(value) if decimals is None else decimals
     rounded = _round_half_up(value * 10**digits) / 10**digits
     if digits == 0:
         return f"{rounded:,.0f}"
-    return f"{rounded:.{digits}f}".rstrip("0").rstrip(".")
+    return f"{rounded:,.{digits}f}".rstrip("0").rstrip(".")
 
 
-def format_figure(value: float, unit: str) -> str:
+def format_figure(value: float, unit: str, decimals: int | None = None) -> str:
     """Format a figure with its unit.
 
     Args:
         value: The figure.
         unit: "s", "GB", "GB/s", "/s", "money", or the plural name of what is counted.
+        decimals: If given, the figure stays in `unit`, and is rounded to this many decimals.
     """
+    number = format_number(value, decimals)
     if unit == "s":
-        return _time(value)
+        return _time(value) if decimals is None else format_figure(value, "seconds", decimals)
     if unit == "GB":
+        if decimals is not None:
+            return f"{number} GB"
         if value >= 1000:
             return f"{format_number(value / 1000)} TB"
-        return (
-            f"{format_number(value)} GB" if value >= 0.995 else f"{format_number(value * 1000)} MB"
-        )
+        return f"{number} GB" if value >= 0.995 else f"{format_number(value * 1000)} MB"
     if unit == "GB/s":
-        return f"{format_figure(value, 'GB')}/s"
+        return f"{format_figure(value, 'GB', decimals)}/s"
     if unit == "/s":
-        return tr("{number} requests a second", number=format_number(value))
+        return tr("{number} requests a second", number=number)
     if unit in {"money", ""}:
-        return format_number(value)
+        return number
     if unit == "writes" and value >= ANY:
         return tr("any number of writes")
     if unit in _COUNTED:
-        return _COUNTED[unit](min(value, ANY), format_number(value))
-    return f"{format_number(value)} {unit}" if value != 1 else f"1 {unit[:-1]}"
+        return _COUNTED[unit](min(value, ANY), number)
+    return f"{number} {unit}" if value != 1 else f"1 {unit[:-1]}"
+
+
+def distinguishing_decimals(figure: float, most: float, unit: str) -> int | None:
+    """Return the `decimals` that tell a figure from its limit; None if the usual text does."""
+    is_same_text = format_figure(figure, unit) == format_figure(most, unit)
+    if most >= ANY or not (is_same_text or figure < most * _CLOSE_RATIO):
+        return None
+    for decimals in range(_usual_decimals(most), _MAX_DECIMALS):
+        if format_number(figure, decimals) != format_number(most, decimals):
+            return decimals
+    return _MAX_DECIMALS
 
 
 def fill_text(template: str, figures: Mapping[str, str]) -> str:
@@ -93,6 +112,10 @@ def _number_words() -> list[tuple[float, str]]:
     words = trc("a word or - for each power of ten", "- - - - - million - - billion - - trillion")
     powers = enumerate(words.removeprefix(UNTRANSLATED_MARK).split(), start=1)
     return [(10.0**power, word) for power, word in powers if word != "-"]
+
+
+def _usual_decimals(value: float) -> int:
+    return 0 if value >= 99.95 else 1 if value >= 9.995 else 2
 
 
 def _round_half_up(value: float) -> float:

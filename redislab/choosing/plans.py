@@ -13,7 +13,12 @@ from html import escape
 from numbers import Real
 from typing import Any, NamedTuple
 
-from redislab.choosing.formatting import fill_text, format_figure, format_number
+from redislab.choosing.formatting import (
+    distinguishing_decimals,
+    fill_text,
+    format_figure,
+    format_number,
+)
 from redislab.choosing.formulas import evaluate
 from redislab.choosing.quantities import parse_quantity
 from redislab.choosing.rules import PRODUCTION_RULES, RULES, Rules
@@ -353,8 +358,9 @@ def _plan(mode: str, needs: Mapping[str, float], rules: Rules) -> Plan:
 
 def _limit_text(says: str, figure: float, most: float, unit: str) -> str:
     """Return a limit's sentence about a figure that exceeds it."""
-    amounts = {"figure": format_figure(figure, unit), "most": format_figure(most, unit)}
-    return fill_text(says, amounts)
+    decimals = distinguishing_decimals(figure, most, unit)
+    amounts = {"figure": figure, "most": most}
+    return fill_text(says, {name: format_figure(x, unit, decimals) for name, x in amounts.items()})
 
 
 def _pad(text: str, width: int) -> str:

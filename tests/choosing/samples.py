@@ -121,6 +121,18 @@ INVALID_QUANTITIES = [
     ("1e999", "GB", "too large"),
     ("1e-30", "GB", "too small"),
 ]
+# (a figure, the limit that it exceeds, their unit, their texts)
+EXCESSES = [
+    (925, 900, "s", ["925 seconds", "900 seconds"]),
+    (960, 900, "s", ["16 minutes", "15 minutes"]),
+    (120.1, 119.6, "s", ["120.1 seconds", "119.6 seconds"]),
+    (172_800, 172_000, "s", ["172,800 seconds", "172,000 seconds"]),
+    (20.004, 20, "GB", ["20.004 GB", "20 GB"]),
+    (0.1252, 0.125, "GB/s", ["0.1252 GB/s", "0.125 GB/s"]),
+    (1000.25, 1000, "money", ["1,000.3", "1,000"]),
+    (1_000_001, 1e6, "writes", ["1,000,001 writes", "1,000,000 writes"]),
+    (1, 0, "writes", ["1 write", "0 writes"]),
+]
 
 
 def random_needs(rules, count):

@@ -4,8 +4,9 @@ import math
 
 import pytest
 
-from redislab.choosing.formatting import ANY, format_figure
+from redislab.choosing.formatting import ANY, distinguishing_decimals, format_figure
 from redislab.choosing.templates import parse_settings, timer_settings
+from tests.choosing.samples import EXCESSES
 
 
 @pytest.mark.parametrize(
@@ -35,6 +36,12 @@ from redislab.choosing.templates import parse_settings, timer_settings
 )
 def test_figure_is_formatted_with_its_unit(value, unit, text):
     assert format_figure(value, unit) == text
+
+
+@pytest.mark.parametrize(("figure", "most", "unit", "texts"), EXCESSES)
+def test_figure_over_its_limit_never_reads_like_the_limit(figure, most, unit, texts):
+    decimals = distinguishing_decimals(figure, most, unit)
+    assert [format_figure(each, unit, decimals) for each in (figure, most)] == texts
 
 
 @pytest.mark.parametrize(("size", "text"), [(0.21, "3mb"), (0.1 + 0.2, "3mb"), (0.31, "4mb")])

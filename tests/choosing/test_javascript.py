@@ -10,7 +10,7 @@ from redislab.choosing.formatting import format_figure
 from redislab.choosing.quantities import parse_quantity
 from redislab.i18n import use_language
 from redislab.i18n.messages import read_catalog
-from tests.choosing.samples import GROWTH, INVALID_QUANTITIES, QUANTITIES, random_needs
+from tests.choosing.samples import EXCESSES, GROWTH, INVALID_QUANTITIES, QUANTITIES, random_needs
 from tests.conventions.source_files import ROOT
 from tests.tiers import sweep
 
@@ -47,7 +47,9 @@ def run_javascript(tmp_path, expression, data, language="en"):
 )
 def test_javascript_computes_the_same_plans(tmp_path, rules, language, count):
     site = {"data_gb": 40_000, "reads": 18e6, "writes": 2e6, "budget": 1e6, "lost_writes": ANY}
-    workloads = [{}, {"lost_writes": 0, "writes": 0.5}, site, *random_needs(rules, count)]
+    barely_over = {"outage_s": recommend(rules=rules)["replicas"]["down_s"] - 0.01}
+    workloads = [{}, {"lost_writes": 0, "writes": 0.5}, site, barely_over]
+    workloads += random_needs(rules, count)
     with use_language(language):
         choices = [recommend(needs, rules=rules) for needs in workloads]
         plain = rules.to_plain()
@@ -81,6 +83,14 @@ def test_javascript_rounds_and_changes_units_at_the_same_values(tmp_path):
     cases = [(value, unit) for value in values for unit in units]
     results = run_javascript(tmp_path, "data.map((args) => page.formatFigure(...args))", cases)
     assert results == [format_figure(*case) for case in cases]
+
+
+def test_javascript_tells_a_figure_from_its_limit_in_the_same_words(tmp_path):
+    script = (
+        "data.map(([figure, most, unit]) => [figure, most].map((each) =>"
+        " page.formatFigure(each, unit, page.distinguishingDecimals(figure, most, unit))))"
+    )
+    assert run_javascript(tmp_path, script, EXCESSES) == [texts for *_, texts in EXCESSES]
 
 
 def test_javascript_parses_the_same_quantities_with_the_same_messages(tmp_path):

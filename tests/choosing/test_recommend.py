@@ -191,3 +191,18 @@ def test_only_a_budget_that_was_given_rules_a_plan_out():
     assert recommend(data_gb=64).best.mode == "cluster"
     assert "budget" not in str(recommend(data_gb=64))
     assert "Your budget is 500" in recommend(data_gb=64, budget=500)["cluster"].ruled_out
+
+
+def test_busiest_key_above_all_traffic_rules_out_every_mode_and_names_both_rates():
+    needs = {"reads": 2000, "writes": 200}
+    assert recommend(needs, hot_key_rate=2200).best
+    for plan in recommend(needs, hot_key_rate=50_000).plans:
+        assert plan.limit == "traffic"
+        assert "50,000" in plan.reason
+        assert "2,200" in plan.reason
+
+
+def test_outage_just_over_the_limit_is_given_in_seconds():
+    outage = round(recommend()["replicas"]["down_s"])
+    reason = recommend(outage_s=outage - 1)["replicas"].reason
+    assert f"{outage} seconds. You allow {outage - 1} seconds" in reason

@@ -5,6 +5,8 @@ import { joinSentences, tr, trc, trn } from "./translate.js";
 
 export const ANY = 1e12; // a limit that the reader hasn't set
 const WORDS_FROM = 1e6; // the smallest number that is written with a word
+const CLOSE_RATIO = 1.02; // below it, two texts may name the same amount, as "2 days" and "48 hours" do
+const MAX_DECIMALS = 12;
 /** @type {[number, string][]} */
 const TIME_UNITS = [[86400, "days"], [3600, "hours"], [60, "minutes"]];
 
@@ -29,22 +31,26 @@ const counted = {
   writes: (count, number) => trn("{number} write", "{number} writes", count, { number }),
 };
 
+/** @param {number} value */
+const usualDecimals = (value) => Number(value < 99.95) + Number(value < 9.995);
+
 /**
  * Format a number with at most three significant digits, or as an integer from 100 up.
  * @param {number} value
+ * @param {number} [decimals] If given, round to that many instead, and use no word such as "million".
  * @returns {string}
  */
-export function formatNumber(value) {
+export function formatNumber(value, decimals) {
   if (value === Infinity) return tr("infinitely many");
-  if (value >= WORDS_FROM) {
+  if (decimals === undefined && value >= WORDS_FROM) {
     // English has a word every three digits, and Chinese every four.
     const words = trc("a word or - for each power of ten", "- - - - - million - - billion - - trillion")
       .replace(/^\[EN\] /, "").split(" ");
     const at = words.findLastIndex((word, index) => word !== "-" && 10 ** (index + 1) <= value);
     return joinSentences([formatNumber(value / 10 ** (at + 1)), words[at]]);
   }
-  const digits = Number(value < 99.95) + Number(value < 9.995);
-  return (Math.floor(value * 10 ** digits + 0.5) / 10 ** digits).toLocaleString("en-US");
+  const digits = decimals ?? usualDecimals(value);
+  return (Math.floor(value * 10 ** digits + 0.5) / 10 ** digits).toLocaleString("en-US", { maximumFractionDigits: digits });
 }
 
 /** @param {number} seconds */
@@ -65,17 +71,33 @@ function formatSize(gigabytes) {
  * Format a figure with its unit.
  * @param {number} value
  * @param {string} unit
+ * @param {number} [decimals] If given, the figure stays in `unit`, and is rounded to this many decimals.
+ * @returns {string}
  */
-export function formatFigure(value, unit) {
-  if (unit === "s") return formatTime(value);
-  if (unit === "GB") return formatSize(value);
-  if (unit === "GB/s") return `${formatSize(value)}/s`;
-  const number = formatNumber(value);
+export function formatFigure(value, unit, decimals) {
+  const number = formatNumber(value, decimals);
+  if (unit === "s") return decimals === undefined ? formatTime(value) : formatFigure(value, "seconds", decimals);
+  if (unit === "GB") return decimals === undefined ? formatSize(value) : `${number} GB`;
+  if (unit === "GB/s") return `${formatFigure(value, "GB", decimals)}/s`;
   if (unit === "/s") return tr("{number} requests a second", { number });
   if (unit === "money" || !unit) return number;
   if (unit === "writes" && value >= ANY) return tr("any number of writes");
   if (Object.hasOwn(counted, unit)) return counted[unit](value, number);
   return value === 1 ? `1 ${unit.slice(0, -1)}` : `${number} ${unit}`;
+}
+
+/**
+ * Return the `decimals` that tell a figure from its limit, or undefined if the usual text does.
+ * @param {number} figure
+ * @param {number} most
+ * @param {string} unit
+ */
+export function distinguishingDecimals(figure, most, unit) {
+  const isSameText = formatFigure(figure, unit) === formatFigure(most, unit);
+  if (most >= ANY || !(isSameText || figure < most * CLOSE_RATIO)) return undefined;
+  let decimals = usualDecimals(most);
+  while (decimals < MAX_DECIMALS && formatNumber(figure, decimals) === formatNumber(most, decimals)) decimals += 1;
+  return decimals;
 }
 
 /**

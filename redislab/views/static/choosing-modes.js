@@ -12,18 +12,18 @@ import { tr, trc } from "./translate.js";
  * @typedef {import("./choosing-plans.js").Gauge} Gauge
  */
 
-/** @type {(value: number, unit: string) => string} */
-const brief = (value, unit) => (unit === "/s" ? `${formatNumber(value)}/s` : formatFigure(value, unit));
+/** @type {(value: number, gauge: Gauge) => string} */
+const brief = (value, { unit, decimals }) => (unit === "/s" ? `${formatNumber(value, decimals)}/s` : formatFigure(value, unit, decimals));
 
 /** @type {(gauge: Gauge | undefined) => HTMLElement[]} A bar of what a plan needs, with a mark at the limit. */
 function limitBar(gauge) {
   if (!gauge || gauge.most >= ANY) return [];
-  const { figure, most, unit } = gauge;
+  const { figure, most } = gauge;
   const [needed, limit] = [figure, most].map(scale(0, Math.max(figure, most), 0, 100));
   return [
     html("span", { class: "rl-planner-bar" },
       html("i", { style: `width: ${Math.min(needed, limit)}%` }), figure > most ? html("s", { style: `left: ${limit}%` }) : null, html("u", { style: `left: ${limit}%` })),
-    html("span", { class: "rl-quiet" }, " ", tr("limit: {amount}", { amount: brief(most, unit) })),
+    html("span", { class: "rl-quiet" }, " ", tr("limit: {amount}", { amount: brief(most, gauge) })),
   ];
 }
 
@@ -32,7 +32,7 @@ function reason({ exceeded, price, formatted: { servers, cost }, ruled_out: sent
   if (!exceeded) return [html("span", {}, servers), " ", html("b", {}, tr("{cost} a month", { cost })), ...limitBar(price)];
   if (!exceeded.isAmount) return [exceeded.name || sentence];
   if (!exceeded.name) return [sentence, ...limitBar(exceeded)];
-  return [html("span", {}, exceeded.name), " ", html("b", {}, brief(exceeded.figure, exceeded.unit)), ...limitBar(exceeded)];
+  return [html("span", {}, exceeded.name), " ", html("b", {}, brief(exceeded.figure, exceeded)), ...limitBar(exceeded)];
 }
 
 /**

@@ -2,14 +2,14 @@
 // This mirrors formulas.py, templates.py and plans.py in redislab/choosing, and a test compares
 // the results. The texts of the rules arrive translated.
 
-import { fill, formatFigure } from "./choosing-format.js";
+import { distinguishingDecimals, fill, formatFigure } from "./choosing-format.js";
 
 /**
  * @typedef {number | string | any[]} Tree A formula: a number, a name, or [operation, ...arguments].
  * @typedef {Record<string, number>} Figures
  * @typedef {{name: string, down: string, lost: string}} FailureRule
  * @typedef {{figure: string, most: Tree, says: string, lesson: string, name?: string}} Limit
- * @typedef {{name: string, figure: number, most: number, unit: string, isAmount: boolean}} Gauge A plan's figure beside its limit.
+ * @typedef {{name: string, figure: number, most: number, unit: string, isAmount: boolean, decimals?: number}} Gauge A plan's figure beside its limit.
  *
  * @typedef {object} Mode Old recordings lack the optional keys.
  * @property {string} mode
@@ -95,17 +95,19 @@ function planMode(mode, rules, needs) {
   const gauge = (limit) => limit && {
     name: limit.name ?? "", figure: figures[limit.figure], most: evaluate(limit.most, figures), unit: mode.units[limit.figure], isAmount: limit.says.includes("{figure}"),
   };
+  const excess = gauge(exceeded);
+  if (excess) excess.decimals = distinguishingDecimals(excess.figure, excess.most, excess.unit);
   return {
     mode: mode.mode,
     name: mode.name,
     isLastResort: Boolean(mode.last_resort),
     figures,
     formatted,
-    exceeded: gauge(exceeded),
+    exceeded: excess,
     price: gauge(rules.limits.find((limit) => limit.figure === "cost")),
-    ruled_out: exceeded ? fill(exceeded.says, {
-      figure: formatted[exceeded.figure],
-      most: formatFigure(evaluate(exceeded.most, figures), mode.units[exceeded.figure]),
+    ruled_out: exceeded && excess ? fill(exceeded.says, {
+      figure: formatFigure(excess.figure, excess.unit, excess.decimals),
+      most: formatFigure(excess.most, excess.unit, excess.decimals),
     }) : "",
     lesson: exceeded ? (mode.why[exceeded.figure]?.[1] ?? exceeded.lesson) : "",
     minute: fill(mode.minute, formatted),
