@@ -69,6 +69,15 @@ def test_experiment_passes_options_to_the_stack_and_bills_the_result(capsys):
 
 
 @pytest.mark.end_to_end
+def test_vanished_host_costs_one_timeout_a_second_on_each_of_four_connections():
+    bill = {}
+    with capstone.run_experiment("host", bill=bill, where="sim", seed=7, shards=1) as lab:
+        lab.partition(["proxy-1"])
+        lab.run_for(6)
+    assert bill["host"].errors == 4 * round(bill["host"].without_s) > 0
+
+
+@pytest.mark.end_to_end
 def test_bill_is_final_before_the_old_master_is_demoted():
     def bill_for_split(seconds_after):
         bill = {}

@@ -45,6 +45,7 @@ _TITLES = (
     tr_noop("a master whose replica lags"),
     tr_noop("a Sentinel, then a master"),
     tr_noop("the link between racks"),
+    tr_noop("the racks, with the guard"),
 )
 _FRAME_SECONDS = 0.5  # frames of a stack are large, and the drawing moves smoothly between them
 
