@@ -55,7 +55,9 @@ def jupyterlab(tmp_path_factory):
     set_parameters(folder / "notebooks" / FIRST_SERVER_LESSON, world="sim")
     set_parameters(folder / "notebooks" / INSIDE_A_KEY_LESSON, world="sim")
     set_parameters(folder / "notebooks" / READ_WRITE_SPLIT_LESSON, world="sim")
-    set_parameters(folder / "notebooks" / BENCHMARK_LESSON, requests=1000, seconds=0.5)
+    set_parameters(
+        folder / "notebooks" / BENCHMARK_LESSON, world="live", requests=1000, seconds=0.5
+    )
     cells = [
         "import redislab\nlab = redislab.SentinelLab(seed=7, down_after_ms=1000)",
         "view = lab.view()\nview",
@@ -332,7 +334,7 @@ def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
     assert int(workbench.python(frames)) < 200 * 4
 
     # Interrupting a one-minute measurement also stops its load generator.
-    cell_index = workbench.choose("simulated = simulate_loads")
+    cell_index = workbench.choose("sweep = simulate_clients")
     workbench.run(
         "cells[arguments[0]].model.sharedModel.source = 'lab.measure(\"GET\", duration_s=60.0)'",
         cell_index,

@@ -127,13 +127,11 @@ def test_only_a_complete_request_stores_the_city(capsys):
 
 
 @pytest.mark.end_to_end
-def test_pipelining_matters_more_than_the_payload_in_both_columns():
+def test_pipelining_matters_more_than_the_payload():
     with benchmark.start_lab("sim", SEED) as lab:
         dashboard = benchmark.opening_view(lab, seconds=0.2)
-        table = benchmark.loads_table(dashboard, benchmark.simulate_loads(SEED))
-    for column in (1, 4):
-        plain, large, pipelined = (row[column] for row in table.rows)
-        assert large < plain < pipelined / 5
+    plain, large, pipelined = (total.throughput for total in dashboard.runs.totals)
+    assert large < plain < pipelined / 5
 
 
 @pytest.mark.end_to_end

@@ -15,7 +15,6 @@ from tests.conventions.source_files import ROOT
 
 # By lesson, a piece of each cell whose outcome the text doesn't state, and why.
 NO_STATED_OUTCOME = {
-    "benchmark": {"lab = start_lab(": "It only starts the server."},
     "persistence": {"cost_table(world": "It measures a rate, and says that machines differ."},
     "manual-failover": {
         "bind_helpers(lambda": "It only defines helpers.",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from itertools import chain
 from typing import TYPE_CHECKING, Any
 
@@ -37,14 +37,12 @@ __all__ = [
     "check_value_size",
     "clients_figure",
     "event_loop_figure",
-    "loads_table",
     "measure_real_server",
     "opening_view",
     "outage_table",
     "ping_behind",
     "promise_view",
     "simulate_clients",
-    "simulate_loads",
     "simulate_outage",
     "start_lab",
     "waiting_chart",
@@ -86,33 +84,18 @@ def opening_view(lab: SingleLab, seconds: float) -> BenchmarkDashboard:
         dashboard.start("GET", clients=_CLIENTS, extend=True, **load)
         dashboard.wait()
     expect(sum(total.throughput > 0 for total in dashboard.runs.totals) == len(_LOADS))
+    if lab.world == "sim":  # the lesson's text derives these from the simulation's costs
+        plain, large, piped = dashboard.runs.totals
+        expect(
+            round(plain.throughput, -3) == 52_000
+            and round(large.throughput, -3) == 43_000
+            and round(piped.throughput / plain.throughput) == 8
+            and round(piped.p50_ms / plain.p50_ms) == 2
+        )
     dashboard.open_at(dashboard.recording.frames[-1].time)
     dashboard.feature("payload (bytes)", "pipeline", "Start", "Stop")
     dashboard.suggest((lab.node, "INFO commandstats"), (lab.node, "INFO stats"))
     return dashboard
-
-
-def simulate_loads(seed: int) -> list[float]:
-    """Return the throughput of the dashboard's three runs on a simulated server."""
-    return [_simulate(seed, clients=_CLIENTS, **load).throughput for load in _LOADS]
-
-
-def loads_table(dashboard: BenchmarkDashboard, simulated: Sequence[float]) -> Table:
-    """Compare the dashboard's runs with their simulated throughput."""
-    return Table(
-        (
-            trc("benchmark heading", "run"),
-            trc("benchmark heading", "requests/s"),
-            tr("p50 (ms)"),
-            tr("p99 (ms)"),
-            tr("simulated requests/s"),
-        ),
-        tuple(
-            (total.label, round(total.throughput), total.p50_ms, total.p99_ms, round(rate))
-            # The reader may have started more runs on the dashboard.
-            for total, rate in zip(dashboard.runs.totals, simulated, strict=False)
-        ),
-    )
 
 
 def simulate_clients(seed: int) -> dict[int, Result]:
@@ -328,10 +311,10 @@ def check_value_size(size: float) -> str:
             return trial.measure("SET", payload=int(size), requests=1000, **load).throughput
 
     plain, pipelined = throughput(clients=50, pipeline=1), throughput(clients=10, pipeline=20)
-    speedup = pipelined / plain
+    speedup = round(pipelined / plain, 2)  # judge the number that the reader sees
     observed = tr(
         "With {size:,.0f}-byte values, the pipeline takes SET from {plain:,.0f} to "
-        "{pipelined:,.0f} requests/s, a speedup of {speedup:.1f}.",
+        "{pipelined:,.0f} requests/s, a speedup of {speedup:.2f}.",
         size=size,
         plain=plain,
         pipelined=pipelined,
@@ -393,11 +376,11 @@ def check_pool(size: int) -> str:
     return observed
 
 
-def _simulate(seed: int, **load: Any) -> Result:
+def _simulate(seed: int, clients: int) -> Result:
     """Measure GET on a simulated server, which no other program disturbs."""
     with start_lab("sim", seed) as lab:
-        lab.client().set("key:__rand_int__", "x" * load.get("payload", 3))
-        return lab.measure("GET", duration_s=0.04, **load)
+        lab.client().set("key:__rand_int__", "xxx")
+        return lab.measure("GET", clients=clients, duration_s=0.04)
 
 
 def _threads_network(io_threads: int, *, is_slow: bool) -> Network:

@@ -3,6 +3,8 @@
     says: System calls still dominate
   - code: check_value_size(20_000)
     says: Copying already dominates
+  - code: check_value_size(9300)
+    says: a speedup of 1.79
   - code: |
       check_value_size(7.5)
     says: System calls still dominate

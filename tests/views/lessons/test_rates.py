@@ -9,7 +9,7 @@ from tests.conventions.source_files import ROOT
 def test_every_other_load_falls_short_of_the_rate_in_the_question():
     printed, *others = (frame.state for frame in promise_view(seed=1).recording.frames)
     lesson = (ROOT / "notebooks/01-measure/benchmark.ipynb").read_text(encoding="utf-8")
-    assert lesson.count(f"{printed['rate']:,} requests per second") == 2
+    assert lesson.count(f"{printed['rate']:,} requests per second") == 3
     assert all(each["rate"] < 0.9 * printed["rate"] for each in others)
     for each in others:  # Little's law
         assert each["rate"] * each["network_ms"] / 1000 < each["clients"]
