@@ -63,13 +63,20 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
         ]
     if frames and frames[-1] not in cell_frames:
         lines.append(tr("raised by {function}()", function=frames[-1].name))
-    elif isinstance(failure, NameError) and frames and frames[-1].line == failure.name:
-        lines += _redis_command_advice(failure.name or "").splitlines()  # such as PING
-    if isinstance(failure, NameError) and _CHECKER_CALL.search("".join(linecache.getlines(file))):
-        from redislab.views.exercises import undefined_name_advice
-
-        lines += undefined_name_advice(str(failure)).splitlines()
+    if isinstance(failure, NameError) and frames:
+        lines += _name_advice(failure, frames[-1].line or "", file).splitlines()
     return {"title": f"{name}: {failure}".rstrip(": ")[:TITLE_LENGTH_MAX], "text": "\n".join(lines)}
+
+
+def _name_advice(failure: NameError, line: str, file: str) -> str:
+    """Return the likeliest reason why the name in a line is undefined, or "" if there is none."""
+    if line == failure.name and (advice := _redis_command_advice(line)):  # such as PING
+        return advice
+    if not _CHECKER_CALL.search("".join(linecache.getlines(file))):
+        return ""
+    from redislab.views.exercises import undefined_name_advice
+
+    return undefined_name_advice(str(failure))
 
 
 def _describe_frame(frame: traceback.FrameSummary, file: str) -> str:

@@ -99,7 +99,7 @@ def check_coroutine_function(function: object, name: str, parameters: tuple[str,
     expected = f"`async def {name}({', '.join(parameters)})`"
     if not callable(function):
         raise TypeError(f"{name} must be a function, {expected}, not {reprlib.repr(function)}")
-    code = getattr(function, "__code__", None)
+    code = getattr(inspect.unwrap(function), "__code__", None)
     place = f"{code.co_name}() in line {code.co_firstlineno}" if code else name
     if not any(inspect.iscoroutinefunction(each) for each in (function, type(function).__call__)):
         raise TypeError(f"{place} must be a coroutine function: write {expected}")

@@ -172,7 +172,9 @@ def _contents(holders: list[Any]) -> list[object]:
             with suppress(ValueError):  # the variable has no value yet
                 found.append(holder.cell_contents)
         elif isinstance(holder, dict):
-            found += [*holder, *holder.values()]
+            # A warning, as about a forgotten `await`, makes Python add this to the globals.
+            keys = [key for key in holder if key != "__warningregistry__"]
+            found += [*keys, *(holder[key] for key in keys)]
         elif isinstance(holder, list | set | deque):
             found += holder
     return found

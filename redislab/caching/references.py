@@ -70,12 +70,15 @@ class ReaderCode:
             if type(item) in _PLAIN_TYPES or id(item) in seen:
                 continue
             seen[id(item)] = item
-            if type(item) is FunctionType:  # a library's decorator may wrap the reader's function
-                pending.append(vars(item).get("__wrapped__"))
+            # A library's decorator may wrap the reader's function.
+            wrapped = vars(item).get("__wrapped__") if type(item) is FunctionType else None
+            pending.append(wrapped)
             if (contents := self._contents(item)) is not None:
                 pending += contents
-            # A strategy from our own package has lines worth naming too.
-            elif id(item) in self._roots or _package_of(item) not in _LIBRARIES:
+            # A strategy from our own package has lines worth naming too, but a wrapper has none.
+            elif (id(item) in self._roots and wrapped is None) or _package_of(
+                item
+            ) not in _LIBRARIES:
                 pending += self._references(item)
             elif _is_standard_data(item):
                 pending += self._attributes(item)  # a `threading.local`, a `UserDict` and the like

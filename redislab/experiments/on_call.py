@@ -128,7 +128,9 @@ class Site:
 
     def __init__(self, lab: Lab, speed: float = 1, *, warm: bool = True) -> None:
         require(require_number(speed, "speed") > 0, "speed must be above zero")
-        self.settings = {name: initial for name, (initial, *_) in _SETTINGS.items()}
+        self.settings: dict[str, float] = {
+            name: initial for name, (initial, *_) in _SETTINGS.items()
+        }
         self.changes: list[Change] = []
         self.cache_back_at: float | None = None
         self._lab, self._speed = lab, speed
@@ -141,7 +143,7 @@ class Site:
             self._get,
             workload=Workload(rate=RATE * speed, keys=KEYS, timeout=TIMEOUT_SECONDS / speed),
             database=Database(
-                workers=WORKERS, latency=QUERY_SECONDS / speed, queue_limit=self.settings["queue"]
+                workers=WORKERS, latency=QUERY_SECONDS / speed, queue_limit=_SETTINGS["queue"][0]
             ),
             cache={"retry": Retry(NoBackoff(), 1)},
         )
@@ -283,7 +285,8 @@ class Site:
             *(("", tr(line, count=count)) for line, count in errors.most_common()),
             (trc("report", "database"), queries),
         ]
-        return "\n".join(padded(name, 10) + text for name, text in rows)
+        heading = tr("In the last {seconds} seconds:", seconds=_STATUS_SECONDS)
+        return "\n".join([heading, *(padded(name, 10) + text for name, text in rows)])
 
     def _restart(self, part: str) -> str:
         self.changes.append(Change(self._lab.now, "restart", part))

@@ -44,6 +44,7 @@ _BORDER_COLORS: dict[Outcome, str] = {
 _NOT_ANSWERED_MESSAGE = tr_noop("Replace each ... with your answer, and run the cell to check it.")
 _EMPTY_MESSAGE = tr_noop("Put your answer between the quotes, and run the cell to check it.")
 _ERROR_LENGTH_MAX = 300
+_SENTENCE_ENDS = (".", "?", "\N{IDEOGRAPHIC FULL STOP}", "\N{FULLWIDTH QUESTION MARK}")
 # Some checkers catch an error themselves, so all that is left of it is its text.
 _UNDEFINED_NAME = re.compile(r"name '(\w+)' is not defined")
 
@@ -81,6 +82,19 @@ def require(condition: object, problem: str) -> None:
         raise _WrongAnswerError(problem)
 
 
+def round_away(value: float, *, limit: float, digits: int = 0) -> float:
+    """Round a number for a message, but never onto or across the limit that it is judged by.
+
+    Otherwise 94.6% fails as "only 95%", where 95% is enough. This makes it 94%.
+    """
+    rounded, step = round(value, digits), 10.0**-digits
+    if value < limit <= rounded:
+        return round(rounded - step, digits)
+    if rounded <= limit < value:
+        return round(rounded + step, digits)
+    return rounded
+
+
 def exercise[**Arguments](checker: Callable[Arguments, str]) -> Callable[Arguments, Feedback]:
     """Turn a function that tries an answer into one that returns `Feedback`.
 
@@ -115,6 +129,10 @@ def undefined_name_advice(error: str) -> str:
     """Say why an answer may lack a name, or return "" if the text reports no `NameError`."""
     if not (found := _UNDEFINED_NAME.search(error)):
         return ""
+    from redislab.server.command_specs import COMMANDS  # it is large, and rarely needed
+
+    if found[1].isupper() and found[1].lower().encode() in COMMANDS:
+        return tr("If you mean the Redis command {name}, put it between quotes.", name=found[1])
     return tr(
         "If {name} comes from another answer or a solution, copy it into this cell, because the "
         "website runs each answer without the others.",
@@ -161,6 +179,11 @@ def _code_of(answer: object) -> CodeType | None:
 
 def _describe_error(error: Exception, answers: tuple[object, ...]) -> str:
     """Describe an exception, with the innermost of the reader's lines that led to it, if any."""
+    from redislab.caching.guard import ApplicationError  # it loads the labs
+
+    if isinstance(error, ApplicationError):  # it already names the reader's function and line
+        text = str(error)
+        return text if text.endswith(_SENTENCE_ENDS) else tr("{failure}.", failure=text)
     what = f"{type(error).__name__} ({str(error)[:_ERROR_LENGTH_MAX]})".removesuffix(" ()")
     codes = [code for answer in answers if (code := _code_of(answer))]
     for frame, line in reversed(list(traceback.walk_tb(error.__traceback__))):

@@ -11,7 +11,10 @@ An exercise runs as it does on the website: in `sim`, after only the cells that 
         exhaustive: true
       - code: check_quorum(0)
         says: one bad link
+        never: no failover
         misjudged: true
+
+`never` is a hint that doesn't apply, and that the message must not have.
 
 CI's core tries each exercise's first mistake, and papermill its solution (`test_runs.py`). The
 end-to-end tier adds the answers that are not `exhaustive`, except in `SLOW_LESSONS`. Mark an answer
@@ -137,6 +140,7 @@ class Exercise:
             else:
                 assert feedback.outcome == "wrong", (answer["code"], feedback)
                 assert answer["says"] in feedback.message
+                assert "never" not in answer or answer["never"] not in feedback.message
 
 
 @pytest.fixture
@@ -186,4 +190,4 @@ def test_every_exercise_is_tried_with_three_wrong_answers_and_another_right_one(
         assert True in verdicts[1:]
         assert not verdicts[0]  # the website's tests use it as the mistake
         for answer in answers:
-            assert answer.keys() <= {"code", "says", "right", "exhaustive", "misjudged"}
+            assert answer.keys() <= {"code", "says", "never", "right", "exhaustive", "misjudged"}

@@ -107,7 +107,7 @@ def test_a_guard_follows_an_answer_and_not_the_rest_of_the_notebook(page):
     page.run("def step(): return 1\ndef tally(): return step()\ndef unrelated(): return 2")
     code = ReaderCode()
     new_process_per_call(lambda answer: code.add([answer]))(page.cells.names["tally"])
-    assert {each.co_name for each in code.codes} & {*page.cells.names} == {"step", "tally"}
+    assert {each.co_name for each in code.codes} == {"step", "tally"}
 
 
 def test_a_new_process_has_another_hash(page):
@@ -144,3 +144,18 @@ def test_a_name_that_an_answers_cell_lacks_is_explained(page, source, is_answer)
     with pytest.raises(StopIteration):
         page.cells.run(0, source).send(None)
     assert ("If decode comes from another answer" in page.outputs[-1]["text"]) == is_answer
+
+
+@pytest.mark.parametrize("source", ["check_it([SET, DEL])", "SET\ncheck_it()"])
+def test_a_command_without_quotes_gets_only_the_advice_to_add_them(page, source):
+    page.cells.names["check_it"] = print
+    with pytest.raises(StopIteration):
+        page.cells.run(0, source).send(None)
+    assert page.outputs[-1]["text"].count("between quotes") == 1
+    assert "another answer" not in page.outputs[-1]["text"]
+
+
+def test_a_warning_is_not_taken_for_state(page):
+    page.run("import warnings\ndef tally(): warnings.warn('careful'); return 1")
+    with pytest.warns(UserWarning, match="careful"):
+        assert check_tally(page.cells.names["tally"]).message == "It lost count."

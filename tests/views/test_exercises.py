@@ -3,6 +3,7 @@
 import pytest
 
 from redislab.views import exercise, require
+from redislab.views.exercises import round_away
 
 
 @exercise
@@ -59,3 +60,19 @@ def test_an_exception_names_the_readers_function_and_line():
 
 def test_messages_are_escaped():
     assert "&lt;its result&gt;" in check_doubling(4)._repr_html_()
+
+
+@pytest.mark.parametrize(
+    ("value", "limit", "digits", "expected"),
+    [
+        (0.946, 0.95, 2, 0.94),
+        (1.79, 1.8, 1, 1.7),
+        (8.02, 8, 1, 8.1),
+        (12.45, 12.4, 0, 13),
+        (8, 8, 1, 8),
+        (7.26, 8, 1, 7.3),
+        (8.74, 8, 1, 8.7),
+    ],
+)
+def test_a_rounded_number_stays_on_its_side_of_the_limit(value, limit, digits, expected):
+    assert round_away(value, limit=limit, digits=digits) == expected

@@ -80,7 +80,7 @@ class LockCalls:
         except (Exception, SystemExit, EndlessLoopError) as error:
             raise ApplicationError(str(self.guard.raised(role, error))) from error
         if not isinstance(result, bool):
-            code = getattr(function, "__code__", None)
+            code = getattr(inspect.unwrap(function), "__code__", None)
             place = f"{role}()"
             if code:
                 place = tr(

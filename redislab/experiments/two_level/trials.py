@@ -106,9 +106,13 @@ class Result:
     @property
     def staleness_text(self) -> str:
         """The longest staleness, as a reader sees it."""
+        return self.describe_staleness(self.longest)
+
+    def describe_staleness(self, seconds: float) -> str:
+        """Return `staleness_text` for seconds that the caller has rounded."""
         if self.is_still_stale:
-            return tr("{seconds:.1f} s and growing", seconds=self.longest)
-        return f"{self.longest:.1f} s"
+            return tr("{seconds:.1f} s and growing", seconds=seconds)
+        return f"{seconds:.1f} s"
 
 
 class WrongValueError(ValueError):

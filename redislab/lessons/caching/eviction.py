@@ -11,6 +11,7 @@ from redislab.caching.interception import Call, intercept_calls
 from redislab.i18n import tr, trc
 from redislab.lessons.caching._checking import exercise
 from redislab.views import Curve, EvictionView, Figure, Outcome, Slider, expect, require
+from redislab.views.exercises import round_away
 
 __all__ = [
     "check_carts",
@@ -180,7 +181,7 @@ def check_memory(memory: float) -> str:
     outcome = tr(
         "With room for {size:,} keys, the database gets {load:,.1f} queries a second",
         size=size,
-        load=2000 * (1 - lru_hits(trace, size) / len(trace)),
+        load=round_away(2000 * (1 - lru_hits(trace, size) / len(trace)), limit=500, digits=1),
     )
     require(size >= needed, tr("{outcome}, which is too many.", outcome=outcome))
     require(size <= 1.05 * needed, tr("{outcome}. A smaller cache would do.", outcome=outcome))

@@ -112,6 +112,7 @@ def repeat_failovers(world: WorldName, seed: int, **strategies: LockStrategy) ->
 @new_process_per_call
 def check_watchdog(renew: Function) -> str:
     """Check a renewal by itself, while the lock changes hands, and during a slow job."""
+    strategy = LockStrategy(_acquire, _release, renew=renew)  # first, as it checks the signature
     _check_single_renewals(renew)
 
     def judge(run: Run) -> str:
@@ -129,7 +130,6 @@ def check_watchdog(renew: Function) -> str:
     handover = Scenario(requests, (f"SET lock alice PX {_TTL_MS}",), judge, rivals=("bob",))
     # A lost reply sends a loop around WATCH into its second round.
     require_correct_runs(dispatch, handover, "lost reply")
-    strategy = LockStrategy(_acquire, _release, renew=renew)
     if report := find_failure(strategy, "late release", seeds=1):
         require(False, join_sentences([_renewed_another_lock(), report.summary]))
     require(
@@ -151,6 +151,10 @@ def check_replicated(acquire: Function) -> str:
                 "Two workers held the lock at once. What do SET and WAIT return when they don't "
                 "succeed?"
             ),
+        )
+        require(
+            report.holds,
+            tr("No worker ever got the lock. Do you return True when you hold it?"),
         )
         require(False, tr("The workers stopped getting jobs done."))
     _check_giving_up(acquire)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from redislab import SingleLab
@@ -13,15 +13,18 @@ from redislab.experiments.on_call import (
     INITIAL_TTL_SECONDS,
     KEYS,
     QUERY_SECONDS,
+    RECOVERED_SHARE,
     TIMEOUT_SECONDS,
     TTL_FACTORS,
+    WORKERS,
     Site,
     SuccessRates,
 )
-from redislab.i18n import tr, trc
+from redislab.i18n import join_sentences, tr, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons.caching._checking import exercise, require_right_values
 from redislab.views import Boxes, Curve, Figure, Limit, Outcome, Slider, Table, expect, require
+from redislab.views.exercises import round_away
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go
@@ -38,6 +41,7 @@ __all__ = [
 
 _DRAIN_SECONDS = 30  # for the queries that wait in the database or in the reader's code
 _STEPS_MAX = 8
+_QUERIES_IN_TIME = WORKERS * (TIMEOUT_SECONDS - QUERY_SECONDS) / QUERY_SECONDS  # in the queue
 
 
 def waiting_chart(shares: SuccessRates) -> go.Figure:
@@ -198,34 +202,47 @@ def check_queue_limit(limit: int) -> str:
 @exercise
 def check_runbook(plan: Sequence[Sequence[float]]) -> str:
     """Check a plan that lets users back in, as steps of (percent, seconds)."""
-    require(
-        all(len(step) == 2 and step[1] >= 0 for step in plan),
-        tr("Each step is a pair: (percent, seconds)."),
-    )
+    require(all(map(_is_step, plan)), tr("Each step is a pair: (percent, seconds)."))
+    for percent, _ in plan:
+        require(
+            0 <= percent <= 100,
+            tr("You can admit 0 to 100 percent, but not {percent}.", percent=percent),
+        )
     total = sum(seconds for _, seconds in plan)
     require(total <= 70, tr("Your plan takes {total} seconds, and you have 70.", total=total))
     with SingleLab(seed=1) as lab:
         site = Site(lab)
         site.lose_cache()
+        overloaded_at = None  # the step since which the queue has been too long
         for percent, seconds in plan:
-            site.execute(f"set admit {percent}")
+            site.settings["admit"] = percent  # the prompt would only take a whole number
             site.run(seconds)
+            if site.app.database.queue_length <= _QUERIES_IN_TIME:
+                overloaded_at = None
+            elif overloaded_at is None:
+                overloaded_at = percent
         keys = lab.client().dbsize()
         site.execute("set admit 100")
         site.run(10)
         served = site.run(5).success_rate
         if served >= 0.5:
             served = (5 * served + 55 * site.run(55).success_rate) / 60
-    require(
-        served >= 0.95,
-        tr(
-            "Your plan left {keys} of 250 keys in the cache. After everybody was let in, only "
-            "{served:.0%} were served. Each step must keep misses below 10 a second, and still "
-            "fill the cache.",
-            keys=keys,
-            served=served,
-        ),
+    problem = tr(
+        "Your plan left {keys} of 250 keys in the cache. After everybody was let in, only "
+        "{served:.0%} were served.",
+        keys=keys,
+        served=round_away(served, limit=RECOVERED_SHARE, digits=2),
     )
+    hint = (
+        tr("The database kept up during your plan, but the cache needs more keys by its end.")
+        if overloaded_at is None
+        else tr(
+            "The database fell behind at {percent} percent. Each step must keep misses below 10 a "
+            "second.",
+            percent=overloaded_at,
+        )
+    )
+    require(served >= RECOVERED_SHARE, join_sentences([problem, hint]))
     return tr(
         "The cache had {keys} keys after {total} s, and the site held.", keys=keys, total=total
     )
@@ -242,14 +259,17 @@ def check_self_healing(get: Function) -> str:
         site.lose_cache()
         has_recovered = site.run_until_recovered(70)
         ttls = _ttls(site.app).values()
-        require(
-            has_recovered,
-            tr(
-                "After 70 seconds the site was still down, with {keys} keys in the cache. Does "
-                "cache.set run when the answer comes late?",
+        seconds = site.recovered_after
+        # Later checks use this lab, as the answer may keep tasks or a semaphore of its loop.
+        site.app.stop()
+        site.app.advance(_DRAIN_SECONDS)
+        lab.client().flushall()
+        if not has_recovered:
+            problem = tr(
+                "After 70 seconds the site was still down, with {keys} keys in the cache.",
                 keys=len(ttls),
-            ),
-        )
+            )
+            require(False, join_sentences([problem, _why_still_down(site.app, ttls)]))
         require(
             len(ttls) >= 25,
             tr(
@@ -265,16 +285,30 @@ def check_self_healing(get: Function) -> str:
                 "minute. Keep the TTL."
             ),
         )
-        seconds = site.recovered_after
-        # These stay on the same lab, because the answer may keep tasks or a semaphore of its loop.
-        site.app.stop()
-        site.app.advance(_DRAIN_SECONDS)
-        lab.client().flushall()
         _check_later_misses(site.app)
         _check_shared_query(site.app)
         _check_crashes(site.app)
         require_right_values(site.app)
     return tr("The site recovered by itself in {seconds} seconds.", seconds=seconds)
+
+
+def _is_step(step: object) -> bool:
+    match step:
+        case (int() | float(), int() | float() as seconds):
+            return seconds >= 0
+    return False
+
+
+def _why_still_down(app: Application, ttls: Collection[int]) -> str:
+    """Find out why the site didn't recover, given the seconds that its keys had left."""
+    if not _caches_late_answer(app, row_key(KEYS), readers=1):
+        return tr("Does cache.set run when the answer comes late?")
+    if all(0 <= ttl < INITIAL_TTL_SECONDS for ttl in ttls):
+        return tr(
+            "Late answers are cached, but they expire as fast as the database can replace them. "
+            "Try a longer TTL."
+        )
+    return tr("Late answers are cached, but the database still gets more than 10 queries a second.")
 
 
 async def _write_only(_cache: Any, db: Database, key: str, value: str) -> None:
@@ -325,22 +359,27 @@ def _check_later_misses(app: Application) -> None:
 
 def _check_shared_query(app: Application) -> None:
     """Require that a late answer which is cached for one reader is also cached for three."""
-
-    def is_cached_after(key: str, readers: int) -> bool:
-        app.play([Arrival(0.1 * index, "get", key) for index in range(readers)])
-        app.advance(5)
-        return key in _ttls(app)
-
-    app.database.latency = 1.5
     # An answer that sheds load needs no late answers.
     require(
-        not is_cached_after(row_key(KEYS - 2), 1) or is_cached_after(row_key(KEYS - 3), 3),
+        not _caches_late_answer(app, row_key(KEYS - 2), readers=1)
+        or _caches_late_answer(app, row_key(KEYS - 3), readers=3),
         tr(
             "Three requests waited for the same slow query and timed out, and its answer was never "
             "cached. Can one of them cancel the work that they share?"
         ),
     )
+
+
+def _caches_late_answer(app: Application, key: str, *, readers: int) -> bool:
+    """Return whether a row gets cached although its readers time out before the query ends."""
+    app.database.latency = 1.5
+    app.play([Arrival(0.1 * index, "get", key) for index in range(readers)])
+    is_cached = False
+    for _ in range(10):  # often enough to see a key whose TTL is one second
+        app.advance(0.5)
+        is_cached = is_cached or key in _ttls(app)
     app.database.latency = QUERY_SECONDS
+    return is_cached
 
 
 def _check_crashes(app: Application) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 from redislab import SingleLab
 from redislab.experiments.cache_tuning import run_rush
 from redislab.experiments.flash_sale import Run, Scenario, explore, limiter, run_failover, sale
-from redislab.i18n import join_sentences, tr
+from redislab.i18n import join_sentences, tr, trn
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons._processes import new_process_per_call
 from redislab.lessons._servers import print_server
@@ -62,16 +62,19 @@ def opening_view(seed: int) -> SaleView:
 def conflicts_figure(buy: Function, seed: int) -> Figure:
     """Count the transactions that `WATCH` aborts, for each number of simultaneous customers."""
 
+    def attempts(count: int) -> str:
+        return trn("{count} attempt", "{count} attempts", count)
+
     def draw(customers: int) -> Outcome:
         rush = run_rush(buy, customers, seed)
         story = (
             tr(
-                "Each purchase sends the other customers in flight back to the start, so "
-                "{customers} sales take {attempts} attempts, at three round trips each. The last "
-                "customer needs {most} attempts.",
-                customers=rush.ran,
-                attempts=sum(rush.attempts),
-                most=max(rush.attempts),
+                "Each purchase sends the other customers in flight back to the start, so it takes "
+                "{attempts} to make {sales}. An attempt costs three round trips, and the last "
+                "customer needs {most}.",
+                attempts=attempts(sum(rush.attempts)),
+                sales=trn("{count} sale", "{count} sales", rush.ran),
+                most=attempts(max(rush.attempts)),
             )
             if rush.refused
             else tr("Nobody gets in between, so no attempt fails.")

@@ -35,6 +35,7 @@ from redislab.views import (
     require,
 )
 from redislab.views.caching.two_level import RECONNECT_SECONDS, TwoLevelView
+from redislab.views.exercises import round_away
 from redislab.views.sliders import Color, Link, Network, Node
 
 __all__ = [
@@ -378,7 +379,7 @@ def check_ttl(answer: type) -> str:
         busy.longest <= BOUND_SECONDS,
         tr(
             "Even without a failure, a read was stale by {staleness}. How long does a copy live?",
-            staleness=busy.staleness_text,
+            staleness=_staleness_text(busy, BOUND_SECONDS),
         ),
     )
     _require_load(busy, _GETS_MAX)
@@ -451,7 +452,7 @@ def _judge(designs: Sequence[Design], hints: Mapping[str, str], bound: float) ->
             problem = tr(
                 "With {failure}, a read was stale by {staleness}.",
                 failure=case,
-                staleness=result.staleness_text,
+                staleness=_staleness_text(result, bound),
             )
             require(result.longest <= bound, join_sentences([problem, tr(hint)]))
             last = [each.staleness for each in result.samples if each.time > result.seconds - 1]
@@ -467,13 +468,17 @@ def _judge(designs: Sequence[Design], hints: Mapping[str, str], bound: float) ->
     return longest
 
 
+def _staleness_text(result: Result, bound: float) -> str:
+    return result.describe_staleness(round_away(result.longest, limit=bound, digits=1))
+
+
 def _require_load(result: Result, limit: float) -> None:
     require(
         result.load <= limit,
         tr(
             "Without a failure, the process sends {load:.0f} commands a second, and the limit is "
             "{limit:g}. It doesn't use its copies for long enough.",
-            load=result.load,
+            load=round_away(result.load, limit=limit),
             limit=limit,
         ),
     )

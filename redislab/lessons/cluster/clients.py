@@ -27,6 +27,7 @@ from redislab.views import (
     exercise,
     require,
 )
+from redislab.views.exercises import round_away
 from redislab.views.sliders import Color
 
 if TYPE_CHECKING:
@@ -221,7 +222,7 @@ def check_retry(write: _RetryingWrite) -> str:
             tr(
                 "After {took:.1f} s, your function was still waiting, long after the failover. "
                 "Retry sooner.",
-                took=took,
+                took=round_away(took, limit=8, digits=1),
             ),
         )
         require(
@@ -233,21 +234,26 @@ def check_retry(write: _RetryingWrite) -> str:
             ),
         )
     with ClusterLab(node_timeout_ms=2000) as trial:
-        limit, error = _time_write(write, trial, "redis-1", "redis-4")
+        gave_up_after, error = _time_write(write, trial, "redis-1", "redis-4")
     outage = tr("With the master and its replica both dead, your function")
-    require(limit <= 20, tr("{outage} was still trying after 20 s.", outage=outage))
+    require(gave_up_after <= 20, tr("{outage} was still trying after 20 s.", outage=outage))
     require(
         error,
         tr("{outage} returned as if it had stored the key. Raise an exception.", outage=outage),
     )
     require(
-        limit >= 8, tr("{outage} gave up after only {limit:.1f} s.", outage=outage, limit=limit)
+        gave_up_after >= 8,
+        tr(
+            "{outage} gave up after only {limit:.1f} s.",
+            outage=outage,
+            limit=round_away(gave_up_after, limit=8, digits=1),
+        ),
     )
     return tr(
         "The write went through after {took:.1f} s. When the cluster stayed down, your function "
         "gave up after {limit:.1f} s.",
         took=took,
-        limit=limit,
+        limit=gave_up_after,
     )
 
 

@@ -24,6 +24,7 @@ from redislab.views import (
     require,
 )
 from redislab.views.core.prompt import send_command
+from redislab.views.exercises import round_away
 from redislab.views.sliders import Color, Link, Network, Node
 from redislab.views.topologies.replication import ReplicationWatch
 from redislab.views.topologies.replication_reads import ReadLoad
@@ -253,7 +254,10 @@ def check_order(place: Callable[[redis.Redis], object]) -> str:
     healthy = _place_order(place)
     assert healthy is not None
     seconds, reached = healthy
-    returned = tr("You returned after {milliseconds:.0f} ms", milliseconds=1000 * seconds)
+    returned = tr(
+        "You returned after {milliseconds:.0f} ms",
+        milliseconds=round_away(1000 * seconds, limit=300),
+    )
     require(
         all(reached),
         tr(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import cache, partial
 from itertools import accumulate
@@ -40,6 +41,7 @@ from redislab.views import (
     require,
 )
 from redislab.views.diagrams.sharding import hit_rates
+from redislab.views.exercises import round_away
 from redislab.views.sliders import Circle, Color
 
 if TYPE_CHECKING:
@@ -66,6 +68,7 @@ __all__ = [
 _ReadPage = Callable[[Redis, str], bool]
 """The lesson's cache-aside read, which returns whether the page was a hit."""
 
+_FORMULA_TOLERANCE = 0.03
 _FILMS = [f"film-{number}" for number in range(1, 25)]
 _QUARTERS = {node: index / 4 + 1 / 8 for index, node in enumerate("ABCD")}
 _PAGES = [f"page:{rank}" for rank in range(1, 2001)]
@@ -331,15 +334,16 @@ def check_formula(formula: Callable[[int, int], float]) -> str:
     for old, new in ((4, 8), (4, 5), (4, 6), (6, 9), (10, 11), (3, 5), (2, 8), (6, 10)):
         before, after = (Modulo(_caches(size), hash="md5") for size in (old, new))
         stayed, answer = 1 - before.moved(after, keys).share, formula(old, new)
+        nearer_limit = stayed + math.copysign(_FORMULA_TOLERANCE, answer - stayed)
         require(
-            abs(answer - stayed) < 0.03,
+            abs(answer - stayed) < _FORMULA_TOLERANCE,
             tr(
                 "From {old} to {new} nodes, {stayed:.2f} of the keys stay, but your formula gives "
                 "{answer:.2f}. Write out both rows of remainders until they repeat.",
                 old=old,
                 new=new,
                 stayed=stayed,
-                answer=answer,
+                answer=round_away(answer, limit=nearer_limit, digits=2),
             ),
         )
     return tr("Your formula matches the count for all eight changes.")

@@ -75,7 +75,7 @@ The configuration file:
     server_connections: 1         # connections to each server, shared by all clients
     preconnect: false             # connect at startup, not on the first request
     redis_auth: secret            # the password for clients and for the servers (not set)
-    redis_db: 0                   # the database on the servers
+    redis_db: 0                   # the database on the servers; always 0 if they need a password
     client_connections: 0         # the maximum number of clients; 0 is unlimited
     backlog: 512                  # the size of the listen queue
     tcpkeepalive: false           # detect dead clients with TCP keepalive

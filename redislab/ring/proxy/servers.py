@@ -273,14 +273,18 @@ class Connection:
             self._connect_task = None
 
     def on_connected(self) -> None:
-        """Send AUTH and SELECT if they are configured, then the queued requests."""
+        """Send SELECT and AUTH if they are configured, then the queued requests.
+
+        That is twemproxy's order. A server with a password refuses the SELECT, and so stays on
+        database 0. A pool that worked only here would mislead whoever copies it.
+        """
         self.shard.connected += 1
         config = self.shard.config
         handshake = []
-        if config.redis_auth:
-            handshake.append((b"AUTH", config.redis_auth))
         if config.redis_db > 0:
             handshake.append((b"SELECT", b"%d" % config.redis_db))
+        if config.redis_auth:
+            handshake.append((b"AUTH", config.redis_auth))
         for words in reversed(handshake):
             request = encoded(words)
             self.unsent.insert(0, request)

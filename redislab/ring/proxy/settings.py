@@ -40,7 +40,7 @@ class PoolConfig:
         backlog: The size of the listen queue.
         client_connections: The maximum number of clients, or 0 for no limit.
         redis_auth: The password required from clients and sent to servers, or b"" for none.
-        redis_db: The database to select on the servers.
+        redis_db: The database to select on the servers. One that needs a password refuses that.
         server_retry_timeout: The time in milliseconds that a server stays ejected.
         explain_refusals: Whether to answer a refused request with an explanatory error instead of
             closing the connection as twemproxy does. A redislab extension.

@@ -314,7 +314,7 @@ class _OperatorPrompt(Prompt):
         return {name: f"{name}>" for name in self._nodes()}
 
 
-def _throttled_caption(reading: Reading, admitted: int, refills: list[bool]) -> str:
+def _throttled_caption(reading: Reading, admitted: float, refills: list[bool]) -> str:
     """Describe a throttled site, given whether each recent miss was answered."""
     database = reading.database
     wait = database.queued / database.capacity

@@ -165,6 +165,19 @@
       check_watchdog(renew)
     says: After a renewal, PTTL says
     exhaustive: true
+  - code: |
+      async def renew(cache, db, owner):
+          cache.pexpire("lock", 2000)
+      check_watchdog(renew)
+    says: "A call in line 2 of renew() never ran"
+    never: "Python variable"
+    misjudged: true
+  - code: |
+      def renew(cache, db, owner):
+          cache.pexpire("lock", 2000)
+      check_watchdog(renew)
+    says: "renew() in line 1 must be a coroutine function"
+    misjudged: true
 2:
   - code: |
       async def acquire_replicated(cache, db, owner):
@@ -355,6 +368,22 @@
       check_replicated(acquire_replicated)
     says: deleted the next holder's lock
     exhaustive: true
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          if await cache.set("lock", owner, nx=True, px=2000):
+              if await cache.wait(1, 100) == 0:
+                  await release(cache, db, owner)
+      check_replicated(acquire_replicated)
+    says: "Do you return True when you hold it?"
+    misjudged: true
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          for command in [SET, DEL]:
+              await cache.execute_command(command, "lock")
+      check_replicated(acquire_replicated)
+    says: "If you mean the Redis command SET, put it between quotes."
+    never: "another answer"
+    misjudged: true
 3:
   - code: check_read_fence(fence)
     says: An update was lost after a failover
@@ -484,3 +513,19 @@
       check_read_fence(claim)
     says: An update was lost after a restart
     exhaustive: true
+  - code: |
+      def claim(row, token):
+          if token <= row.token:
+              return False
+          row.token = token
+      check_read_fence(claim)
+    says: "claim() in line 1 returned None"
+    never: "ApplicationError"
+    misjudged: true
+  - code: |
+      def claim(token):
+          return token > 0
+      check_read_fence(claim)
+    says: "claim() takes 1 positional argument"
+    never: "call()"
+    misjudged: true

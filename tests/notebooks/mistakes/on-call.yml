@@ -46,6 +46,27 @@
       check_runbook([(10, 10), (100, 60)])
     says: After everybody was let in
     exhaustive: true
+  - code: |
+      check_runbook([(12.5, 10), (30, 10), (50, 10), (75, 5)])
+    right: true
+    misjudged: true
+  - code: |
+      check_runbook([(150, 10)])
+    says: "0 to 100 percent, but not 150"
+    misjudged: true
+  - code: |
+      check_runbook([15, 10])
+    says: "Each step is a pair"
+    misjudged: true
+  - code: |
+      check_runbook([(15, 10), (90, 20)])
+    says: "fell behind at 90 percent"
+    misjudged: true
+  - code: |
+      check_runbook([(10, 5)])
+    says: "kept up during your plan"
+    never: "misses below"
+    misjudged: true
 3:
   - code: |
       import asyncio
@@ -342,3 +363,15 @@
       check_self_healing(get)
     says: Does cache.set run when the answer comes late?
     exhaustive: true
+  - code: |
+      import asyncio
+      async def get(cache, db, key):
+          async def load():
+              row = await db.read(key)
+              await cache.set(key, row, ex=30)
+              return row
+          return await cache.get(key) or await asyncio.shield(load())
+      check_self_healing(get)
+    says: "Try a longer TTL"
+    never: "Does cache.set run"
+    misjudged: true

@@ -73,7 +73,7 @@ def test_handshake_and_local_replies_are_not_counted_as_traffic():
         (b"AUTH wrong", b"-ERR invalid password"),
         (b"GET @0", b"-NOAUTH"),
     )
-    assert first[:2] == [[b"AUTH", b"secret"], [b"SELECT", b"1"]]
+    assert first[:2] == [[b"SELECT", b"1"], [b"AUTH", b"secret"]]
     assert [stats["shard-0"][name] for name in TRAFFIC] == [2, 42, 2, 10, 0, 0]
     assert (stats["shard-0"]["out_queue_bytes"], stats["shard-0"]["server_connections"]) == (0, 1)
 

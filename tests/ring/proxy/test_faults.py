@@ -269,18 +269,21 @@ def test_redis_db_is_selected_on_each_connection(start_proxies) -> None:
     asyncio.run(compare())
 
 
-def test_auth_is_sent_before_select() -> None:
-    """twemproxy sends them in the opposite order, and so ends up using database 0."""
+@alone_and_beside_nutcracker
+def test_select_is_sent_before_auth(start_proxies) -> None:
+    """So a server with a password refuses it, and the keys go to database 0, as lesson 5.3 says."""
 
-    async def check() -> None:
+    async def compare() -> None:
         async with (
             fake_shard(replies_ok) as server,
-            our_proxy([server.port], f"{AUTH_DIRECTIVE}\nredis_db: 3") as proxy,
+            start_proxies([server.port], f"{AUTH_DIRECTIVE}\nredis_db: 3") as proxies,
         ):
-            await exchange(proxy, request(b"AUTH", b"secret") + GET_REQUEST, lines=2)
-            assert [words[0] for words in server.commands] == [b"AUTH", b"SELECT", b"GET"]
+            for proxy in proxies:
+                server.connections.clear()
+                await exchange(proxy, request(b"AUTH", b"secret") + GET_REQUEST, lines=2)
+                assert [words[0] for words in server.commands] == [b"SELECT", b"AUTH", b"GET"]
 
-    asyncio.run(check())
+    asyncio.run(compare())
 
 
 @pytest.mark.nutcracker
