@@ -82,6 +82,15 @@ def require(condition: object, problem: str) -> None:
         raise _WrongAnswerError(problem)
 
 
+def result_of[Result](answer: Callable[..., Result], *args: object) -> Result:
+    """Inside an `exercise` checker: call an answer, and end the check if it returns nothing."""
+    result = answer(*args)
+    if result is None:
+        name = getattr(answer, "__name__", type(answer).__name__)
+        require(False, tr("{function}() returned None. Is a `return` missing?", function=name))
+    return result
+
+
 def round_away(value: float, *, limit: float, digits: int = 0) -> float:
     """Round a number for a message, but never onto or across the limit that it is judged by.
 
@@ -116,13 +125,38 @@ def exercise[**Arguments](checker: Callable[Arguments, str]) -> Callable[Argumen
                 return Feedback("right", checker(*args, **kwargs))
         except Exception as error:
             is_verdict = isinstance(error, _WrongAnswerError)
-            problem = str(error) if is_verdict else _describe_error(error, answers)
+            problem = str(error) if is_verdict else describe_error(error, answers)
             advice = undefined_name_advice(problem) or join_sentences(
                 getattr(error, "__notes__", [])
             )
             return Feedback("wrong", join_sentences([problem, advice]))
 
     return check_answer
+
+
+def describe_error(error: Exception, answers: tuple[object, ...]) -> str:
+    """Describe an exception, with the innermost of the reader's lines that led to it, if any."""
+    from redislab.caching.guard import ApplicationError  # it loads the labs
+
+    if isinstance(error, ApplicationError):  # it already names the reader's function and line
+        text = str(error)
+        return text if text.endswith(_SENTENCE_ENDS) else tr("{failure}.", failure=text)
+    what = f"{type(error).__name__} ({str(error)[:_ERROR_LENGTH_MAX]})".removesuffix(" ()")
+    codes = [code for answer in answers if (code := _code_of(answer))]
+    for frame, line in reversed(list(traceback.walk_tb(error.__traceback__))):
+        # The first function's cell has the reader's helpers too. Later ones may be the lesson's.
+        if frame.f_code in codes or (codes and frame.f_code.co_filename == codes[0].co_filename):
+            source = linecache.getline(frame.f_code.co_filename, line).strip()
+            message = (
+                tr_noop("{function}() raised {error} in line {line}: {source}")
+                if source
+                else tr_noop("{function}() raised {error} in line {line}")
+            )
+            return tr(message, function=frame.f_code.co_name, error=what, line=line, source=source)
+    return tr(
+        "Trying your answer raised {error}. Check that it has the form that the exercise asks for.",
+        error=what,
+    )
 
 
 def undefined_name_advice(error: str) -> str:
@@ -175,28 +209,3 @@ def _has_placeholder(code: CodeType) -> bool:
 
 def _code_of(answer: object) -> CodeType | None:
     return getattr(inspect.unwrap(answer), "__code__", None) if callable(answer) else None
-
-
-def _describe_error(error: Exception, answers: tuple[object, ...]) -> str:
-    """Describe an exception, with the innermost of the reader's lines that led to it, if any."""
-    from redislab.caching.guard import ApplicationError  # it loads the labs
-
-    if isinstance(error, ApplicationError):  # it already names the reader's function and line
-        text = str(error)
-        return text if text.endswith(_SENTENCE_ENDS) else tr("{failure}.", failure=text)
-    what = f"{type(error).__name__} ({str(error)[:_ERROR_LENGTH_MAX]})".removesuffix(" ()")
-    codes = [code for answer in answers if (code := _code_of(answer))]
-    for frame, line in reversed(list(traceback.walk_tb(error.__traceback__))):
-        # The first function's cell has the reader's helpers too. Later ones may be the lesson's.
-        if frame.f_code in codes or (codes and frame.f_code.co_filename == codes[0].co_filename):
-            source = linecache.getline(frame.f_code.co_filename, line).strip()
-            message = (
-                tr_noop("{function}() raised {error} in line {line}: {source}")
-                if source
-                else tr_noop("{function}() raised {error} in line {line}")
-            )
-            return tr(message, function=frame.f_code.co_name, error=what, line=line, source=source)
-    return tr(
-        "Trying your answer raised {error}. Check that it has the form that the exercise asks for.",
-        error=what,
-    )

@@ -64,7 +64,7 @@ def test_customer_who_is_turned_away_is_not_a_sale():
         return order not in {"order 0", "order 1"} and await buy_with_watch(cache, order)
 
     outcome = sold_twice.conflicts_figure(keep_two, 1).outcomes[6,]
-    assert "so 4 sales take" in outcome.sentence
+    assert "to make 4 sales." in outcome.sentence
     assert "buy nothing: 2." in outcome.sentence
     assert len(outcome.marks[0].boxes) == 4
 

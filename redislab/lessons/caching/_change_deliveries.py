@@ -60,6 +60,10 @@ def check_one_at_a_time(apply: Function) -> None:
             for position in (*order, order[0]):
                 arrived.append(position)
                 value = value_after("tea", position, values[position])
+                require(
+                    value is not None,
+                    tr("After the changes {arrived}, the key had no value.", arrived=arrived),
+                )
                 problem = (
                     tr(
                         "After the changes {arrived}, the value was {value!r}, so it went back or "

@@ -15,6 +15,7 @@ from redislab.i18n import join_sentences, tr
 from redislab.lessons._processes import new_process_per_call
 from redislab.lessons.caching.shop import PRODUCTS, before_each_step, open_shop, record_queries
 from redislab.views import Curve, Figure, Limit, Outcome, Slider, exercise, require
+from redislab.views.exercises import describe_error
 from redislab.views.lessons.deploy import DeployView
 
 __all__ = [
@@ -111,10 +112,10 @@ def check_decode(decode: _Function) -> str:
             got = decode(text)
         except (ValueError, TypeError, LookupError, AttributeError) as error:
             problem = tr(
-                "For {text}, the result should be {wanted}, but your function raised {error}.",
+                "For {text}, the result should be {wanted}, but {failure}",
                 text=text,
                 wanted=wanted,
-                error=repr(error),
+                failure=describe_error(error, (decode,)),
             )
             require(False, problem)
         require(

@@ -11,6 +11,7 @@ from redislab.experiments.cluster_steps import migration_steps
 from redislab.i18n import join_list, tr, trc
 from redislab.lessons.cluster.common import ask_owner, store_and_follow, type_at_prompt
 from redislab.views import Boxes, ClusterView, Figure, Outcome, Slider, exercise, require
+from redislab.views.exercises import result_of
 from redislab.views.lessons.key_slot import KeySlotFigure
 from redislab.views.sliders import Color, Link, Network, Node
 from redislab.worlds.base import NodeHandle
@@ -203,7 +204,10 @@ def check_split_read(to_source: Iterable[str], to_target: Iterable[str]) -> str:
 @exercise
 def check_key_names(name_of: Callable[[int, str], str]) -> str:
     """Check key names that keep a customer's keys together and spread the customers."""
-    pairs = [(name_of(customer, "cart"), name_of(customer, "orders")) for customer in range(10_000)]
+    pairs = [
+        (result_of(name_of, customer, "cart"), result_of(name_of, customer, "orders"))
+        for customer in range(10_000)
+    ]
     require(
         len({name for pair in pairs for name in pair}) == 20_000,
         tr("Some names collide. Use both the customer and the field."),

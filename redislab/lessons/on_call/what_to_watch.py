@@ -20,6 +20,7 @@ from redislab.views import (
     expect,
     require,
 )
+from redislab.views.exercises import result_of
 from redislab.views.sliders import Color
 from redislab.views.topologies.replication import ReplicationWatch
 
@@ -219,7 +220,7 @@ def check_increase(increase: Callable[[list[int]], int]) -> str:
         ([7, 9, 2, 3], 5, tr("The syncs between a restart and the next scrape count too.")),
         ([5, 1, 6, 2, 8], 14, tr("It can restart more than once, and pass its old value.")),
     ):
-        found = increase(list(values))
+        found = result_of(increase, list(values))
         require(
             found == syncs,
             tr(
@@ -276,7 +277,7 @@ def check_spare(spare: Callable[[int, int, int], int]) -> str:
         (5, 3, 2, 0, tr("Dead Sentinels still count toward the majority.")),
         (7, 3, 2, -1, tr("Say how many are lacking, as a negative number.")),
     ):
-        found = spare(known, alive, quorum)
+        found = result_of(spare, known, alive, quorum)
         require(
             found == margin,
             tr(

@@ -41,7 +41,7 @@ from redislab.views import (
     require,
 )
 from redislab.views.diagrams.sharding import hit_rates
-from redislab.views.exercises import round_away
+from redislab.views.exercises import result_of, round_away
 from redislab.views.sliders import Circle, Color
 
 if TYPE_CHECKING:
@@ -333,7 +333,7 @@ def check_formula(formula: Callable[[int, int], float]) -> str:
     keys = [f"key:{number}" for number in range(4000)]
     for old, new in ((4, 8), (4, 5), (4, 6), (6, 9), (10, 11), (3, 5), (2, 8), (6, 10)):
         before, after = (Modulo(_caches(size), hash="md5") for size in (old, new))
-        stayed, answer = 1 - before.moved(after, keys).share, formula(old, new)
+        stayed, answer = 1 - before.moved(after, keys).share, result_of(formula, old, new)
         nearer_limit = stayed + math.copysign(_FORMULA_TOLERANCE, answer - stayed)
         require(
             abs(answer - stayed) < _FORMULA_TOLERANCE,

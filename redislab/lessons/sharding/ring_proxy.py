@@ -25,6 +25,7 @@ from redislab.views import (
     require,
 )
 from redislab.views.diagrams.sharding import places_of_keys
+from redislab.views.exercises import result_of
 from redislab.views.sliders import Circle, Color, Link, Mark, Network, Node
 
 if TYPE_CHECKING:
@@ -285,7 +286,7 @@ def check_reader(read: Callable[[redis.Redis, list[str]], Iterable[str]]) -> str
             client.hset(user, "name", name)
         began, names, hung_up = trial.now, [], False
         try:
-            names = list(read(client, list(expected)))
+            names = list(result_of(read, client, list(expected)))
         except redis.ConnectionError:
             hung_up = True
         took_ms = (trial.now - began) * 1000
@@ -314,7 +315,7 @@ def check_reader(read: Callable[[redis.Redis, list[str]], Iterable[str]]) -> str
 @exercise
 def check_key_names(name_keys: Callable[[int], Iterable[str]]) -> str:
     """Check key names that keep a user's two sets on one shard and use every shard."""
-    pairs = [tuple(name_keys(user)) for user in range(30)]
+    pairs = [tuple(result_of(name_keys, user)) for user in range(30)]
     require(
         len({key for pair in pairs for key in pair}) == 60,
         tr("Every user needs two keys of their own."),

@@ -33,6 +33,12 @@
       check_formula(share_that_stays)
     says: From 4 to 6 nodes
     exhaustive: true
+  - code: |
+      def share_that_stays(old, new):
+          old / new
+      check_formula(share_that_stays)
+    says: "returned None. Is a `return` missing?"
+    misjudged: true
 2:
   - code: check_flush(["cache-2"], ["cache-2"])
     says: With modulo, cache-1 serves

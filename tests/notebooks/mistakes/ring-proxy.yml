@@ -77,6 +77,12 @@
       check_reader(read_names)
     says: closed the connection
     exhaustive: true
+  - code: |
+      def read_names(client, users):
+          [client.hget(user, "name") for user in users]
+      check_reader(read_names)
+    says: "returned None. Is a `return` missing?"
+    misjudged: true
 3:
   - code: 'check_key_names(lambda user: (f"user:{user}:cart", f"user:{user}:seen"))'
     says: on different shards
@@ -112,3 +118,9 @@
       check_key_names(keys_of)
     says: on different shards
     exhaustive: true
+  - code: |
+      def keys_of(user):
+          f"{{{user}}}:a", f"{{{user}}}:b"
+      check_key_names(keys_of)
+    says: "returned None. Is a `return` missing?"
+    misjudged: true

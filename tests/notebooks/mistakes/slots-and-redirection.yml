@@ -58,3 +58,9 @@
       check_key_names(key_name)
     says: narrower hash tag
     exhaustive: true
+  - code: |
+      def key_name(customer, field):
+          f"{{{customer}}}:{field}"
+      check_key_names(key_name)
+    says: "returned None. Is a `return` missing?"
+    misjudged: true

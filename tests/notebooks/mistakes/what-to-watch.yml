@@ -25,6 +25,12 @@
       check_increase(increase)
     says: you return 3, not 5
     exhaustive: true
+  - code: |
+      def increase(values):
+          values[-1] - values[0]
+      check_increase(increase)
+    says: "returned None. Is a `return` missing?"
+    misjudged: true
 2:
   - code: "check_down(lambda up: up[-1] == 0)"
     says: for a restart
@@ -77,3 +83,9 @@
       check_spare(spare)
     says: more than half
     exhaustive: true
+  - code: |
+      def spare(known, alive, quorum):
+          alive - quorum
+      check_spare(spare)
+    says: "returned None. Is a `return` missing?"
+    misjudged: true
