@@ -8,7 +8,7 @@
       def attempt(text):
           return int(text) if text.isdigit() else json.loads(text)["amount"]
       check_decode(attempt)
-    says: should be None, but decode() raised KeyError
+    says: should be None, but attempt() raised KeyError
   - code: |
       def attempt(text):
           return int(text) if text.isdigit() else json.loads(text).get("amount")
@@ -35,7 +35,7 @@
               return value["amount"]
           return value if isinstance(value, int) else None
       check_decode(attempt)
-    says: should be None, but decode() raised KeyError
+    says: should be None, but attempt() raised KeyError
   - code: |
       def attempt(text):
           try:
