@@ -13,6 +13,7 @@ from redislab.labs.proxy.load import Load, OutageImpact
 from redislab.labs.stack.snapshot import StackSnapshot
 from redislab.ring import Placement, Server
 from redislab.views import StackView, StatesView, Table, exercise, expect, require, vrrp
+from redislab.views.exercises import result_of
 
 __all__ = [
     "bill_table",
@@ -235,7 +236,7 @@ def check_script(script: Callable[[list[str], str, str], Iterable[str]]) -> str:
         successors = {
             server.address: address if server.name == shard else server.address for server in before
         }
-        lines = list(script(list(lines), shard, address))
+        lines = list(result_of(script, list(lines), shard, address))
         after = [Server.parse(line) for line in lines]
         addresses = sorted(server.address for server in after)
         require(

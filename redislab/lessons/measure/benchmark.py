@@ -24,6 +24,7 @@ from redislab.views import (
     expect,
     require,
 )
+from redislab.views.exercises import round_away
 from redislab.views.lessons.rates import Load, RatesView
 from redislab.views.sliders import Color, Link, Network, Node
 
@@ -333,7 +334,8 @@ def check_depth(depth: int) -> str:
         trial.delay("client", trial.node, 0.0152)
         run = trial.measure("GET", clients=10, pipeline=int(depth), requests=50 * int(depth))
     rate = run.throughput
-    observed = tr("A depth of {depth} gives {rate:,.0f} requests/s.", depth=depth, rate=rate)
+    shown = round_away(rate, limit=5000)
+    observed = tr("A depth of {depth} gives {rate:,.0f} requests/s.", depth=depth, rate=shown)
     require(
         rate >= 5000,
         tr("{observed} How many requests must be in flight at once?", observed=observed),

@@ -25,6 +25,7 @@ from redislab.views import (
     expect,
     require,
 )
+from redislab.views.exercises import result_of, round_away
 from redislab.views.sliders import Color
 
 if TYPE_CHECKING:
@@ -313,7 +314,9 @@ def check_bus_budget(timeout_ms: int) -> str:
     require(timeout_ms >= 100, tr("cluster-node-timeout is in milliseconds."))
     require(timeout_ms % 1000 == 0, tr("Round up to a whole second."))
     sent = gossip.max_messages_per_node(100, timeout_ms / 1000) * gossip.message_bytes(100)
-    result = tr("Each node sends up to {sent:,.0f} bytes a second.", sent=sent)
+    result = tr(
+        "Each node sends up to {sent:,.0f} bytes a second.", sent=round_away(sent, limit=125_000)
+    )
     require(
         sent < 215_000,
         tr(
@@ -348,7 +351,7 @@ def check_savings(node_count: int, timeout_ms: int) -> str:
         "{saved:.0%}.",
         new=new,
         old=old,
-        saved=1 - new / old,
+        saved=round_away(1 - new / old, limit=0.5, digits=2),
     )
     require(
         new < old / 2,
@@ -367,7 +370,7 @@ def check_split(key_for: _KeyFor) -> str:
     key_for, later, salted = (new_process(key_for, salt) for salt in (1, 1, 2))
     buckets: dict[str | bytes, dict[str, int]] = {}
     for player in range(2000):
-        buckets.setdefault(key_for(player), {})[str(player)] = player
+        buckets.setdefault(result_of(key_for, player), {})[str(player)] = player
     require(len(buckets) <= 20, tr("That makes {keys:,} keys.", keys=len(buckets)))
     with SingleLab() as trial:
         scores = trial.client()
