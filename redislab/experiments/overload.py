@@ -6,8 +6,8 @@ run cost and what was wrong with it, so it serves both a lesson's tables and a g
     outcome = run_stampede(get, seed=7)
     assert not outcome.problems
 
-The runs last seconds, so they suit a `get` whose TTL is about 3 seconds. Rows change in the
-database without invalidating the cache, which exposes a `get` that caches values for too long.
+The runs suit a `get` whose TTL is about 3 seconds, unless you pass another `ttl`. Rows change in
+the database without invalidating the cache, which exposes a `get` that caches values for too long.
 """
 
 import math
@@ -32,6 +32,8 @@ WINDOW_SECONDS = 0.25
 _HOT_KEY_QUERIES_PER_SECOND_MAX = 4.5
 _MISSING_SHARE_MAX = 0.2
 _QUEUE_LENGTH_MAX = 18
+
+_DEFAULT_SECONDS_MAX = 60.0  # following a TTL of an hour would look like a hang
 
 _NEW_ROW = "product:201"
 _NEW_ROW_READS_PER_SECOND = 10
@@ -105,8 +107,9 @@ def run_stampede(
     *,
     rate: float = 100.0,
     query_seconds: float = 0.2,
-    seconds: float = 11.0,
-    max_staleness: float = 5.0,
+    ttl: float = 3.0,
+    seconds: float | None = None,
+    max_staleness: float | None = None,
 ) -> Outcome:
     """Read one hot key, which starts out cached, from a database with ten workers.
 
@@ -120,19 +123,23 @@ def run_stampede(
         seed: The seed of the traffic, and in "sim" of the module `random`.
         rate: The reads per second.
         query_seconds: The time that a query takes.
-        seconds: The length of the run.
-        max_staleness: The seconds by which a value may be out of date.
+        ttl: The seconds for which `get` caches a value. The next two defaults follow it.
+        seconds: The length of the run. By default three expiries, but at most a minute.
+        max_staleness: The seconds by which a value may be out of date. By default
+            `1.5 * ttl + 0.5`, which leaves room for jitter.
 
     Raises:
         ApplicationError: `get` never finishes.
     """
+    if seconds is None:
+        seconds = min(three_expiries_seconds(ttl), _DEFAULT_SECONDS_MAX)
     workload = Workload(rate=rate, keys=1)
     database = Database(workers=10, latency=query_seconds)
     with SingleLab(world, seed=seed) as lab:
         app = Application(lab, get, _write_only, workload=workload, database=database)
         # Unlike `warm`, this query takes its usual time, which early recomputation measures.
         app.play([Arrival(0, "get", key) for key in workload.all_keys()])
-        outcome = _run_expiry(app, get, seconds, max_staleness)
+        outcome = _run_expiry(app, get, ttl, seconds, max_staleness)
     if outcome.mean_burst > 2 + rate * query_seconds / 2:
         problem = tr(
             "Each recomputation of the hot key took {queries:,.0f} queries on average.",
@@ -213,8 +220,9 @@ def run_avalanche(
     world: WorldName = "sim",
     seed: int = 1,
     *,
-    seconds: float = 6.0,
-    max_staleness: float = 5.0,
+    ttl: float = 3.0,
+    seconds: float | None = None,
+    max_staleness: float | None = None,
 ) -> Outcome:
     """Cache 100 rows at once, then read them 300 times a second; the database can handle 80.
 
@@ -225,18 +233,22 @@ def run_avalanche(
         get: The coroutine function to try.
         world: Where the lab runs.
         seed: The seed of the traffic, and in "sim" of the module `random`.
-        seconds: The length of the run.
-        max_staleness: The seconds by which a value may be out of date.
+        ttl: The seconds for which `get` caches a value. The next two defaults follow it.
+        seconds: The length of the run. By default twice the TTL, but at most a minute.
+        max_staleness: The seconds by which a value may be out of date. By default
+            `1.5 * ttl + 0.5`, which leaves room for jitter.
 
     Raises:
         ApplicationError: `get` never finishes, or fails during the warm-up.
     """
+    if seconds is None:
+        seconds = min(2.0 * ttl, _DEFAULT_SECONDS_MAX)
     workload = Workload(rate=300, keys=100, zipf=0)
     database = Database(workers=4, latency=0.05)
     with SingleLab(world, seed=seed) as lab:
         app = Application(lab, get, _write_only, workload=workload, database=database)
         app.warm()
-        outcome = _run_expiry(app, get, seconds, max_staleness)
+        outcome = _run_expiry(app, get, ttl, seconds, max_staleness)
     if outcome.longest_queue > _QUEUE_LENGTH_MAX:
         problem = tr(
             "Up to {queries:,} queries were waiting for the database.",
@@ -244,6 +256,11 @@ def run_avalanche(
         )
         return _with_problem(outcome, problem)
     return outcome
+
+
+def three_expiries_seconds(ttl: float) -> float:
+    """Return the length of a run that ends between a hot key's third and fourth expiry."""
+    return 3.5 * ttl + 0.5
 
 
 def burst_sizes(queries: Iterable[Query]) -> tuple[int, ...]:
@@ -325,8 +342,12 @@ def _evaluate(
     )
 
 
-def _run_expiry(app: Application, get: Function, seconds: float, max_staleness: float) -> Outcome:
+def _run_expiry(
+    app: Application, get: Function, ttl: float, seconds: float, max_staleness: float | None
+) -> Outcome:
     """Change the cached rows and run the traffic, which shows little unless most keys expire."""
+    if max_staleness is None:
+        max_staleness = 1.5 * ttl + 0.5
     _change_all_rows(app)
     traffic = app.run(seconds)
     outcome = _evaluate(app, get, traffic, seconds, max_staleness)

@@ -49,6 +49,14 @@ def test_run_that_ends_before_the_expiry_says_so_and_is_not_green(scenario):
     assert (expired.caveat, expired.ttl_range) == ("", (0.05, 0.05))
 
 
+@pytest.mark.parametrize(("scenario", "seconds"), [(run_stampede, 2.25), (run_avalanche, 1)])
+def test_length_and_staleness_limit_follow_the_ttl(scenario, seconds):
+    outcome = scenario(caching_for(500), ttl=0.5)
+    assert (outcome.seconds, outcome.caveat) == (seconds, "")
+    kept_too_long = scenario(caching_for(3000), ttl=0.5, seconds=1.5)
+    assert "the limit is 1.25 s" in " ".join(kept_too_long.problems)
+
+
 @pytest.mark.parametrize(("milliseconds", "is_too_short"), [(3000, True), (200, False)])
 def test_run_is_too_short_if_the_new_row_may_still_be_found_in_time(milliseconds, is_too_short):
     assert bool(run_penetration(caching_for(milliseconds), seconds=1).caveat) == is_too_short

@@ -121,6 +121,7 @@ def test_tables_put_each_run_into_its_own_row():
     other = replace(RUN, queries=3, missing_queries=4, longest_queue=99)
     table = stampede.stampede_table(RUN, other, RUN, RUN)
     assert table.rows[1] == ("single flight", 3, 3, 40, "0.25 s", "3.0 s")
+    assert stampede.stampede_table(RUN, other, RUN).rows == table.rows[:3]
     table = stampede.penetration_table(RUN, RUN, RUN, other)
     assert table.rows[3] == ("Bloom filter", "scraper, 5,000 IDs", "1.0%", "1,200 bytes", "3.0 s")
     table = stampede.avalanche_table(RUN, RUN, other)
@@ -158,6 +159,7 @@ def test_bloom_filter_with_one_byte_hashes_passes_every_key():
 def test_only_wide_jitter_fits_the_database():
     figure = stampede.jitter_figure(3, 1)
     assert "expire at once" in sentence(figure, 0)
+    assert "1.8 s, or 56 a second on average" in sentence(figure, 30)
     assert "above the database's capacity" in sentence(figure, 0)
     assert "within the database's capacity, and no reads time out" in sentence(figure, 50)
 

@@ -2,10 +2,12 @@
 
 import math
 import random
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import cache as memoized
 from itertools import count
+from statistics import fmean
 from typing import Any
 
 import redis
@@ -23,6 +25,7 @@ from redislab.caching import (
 from redislab.caching.database import QUEUE_FULL
 from redislab.caching.requests import DATABASE
 from redislab.caching.schedules import STEPS_MAX
+from redislab.caching.seeded_random import SeededRandom
 from redislab.experiments import overload
 from redislab.experiments.overload import Function
 from redislab.i18n import join_sentences, tr, tr_noop, trc
@@ -64,9 +67,17 @@ _RELOAD_SECONDS = 0.5  # after the last expiry, until most keys have been read a
 _JITTER_SECONDS_MIN, _JITTER_SECONDS_MAX = 5, 15  # longer runs would keep a browser busy
 
 _QUERY_SECONDS = 0.2
-_EXPIRED_SECONDS = 3.5  # after a value was cached
+_REFRESH_SECONDS = 0.5  # after an expiry, until the new value is surely cached
+_RETRY_SECONDS = 5  # by when the task wants another refresh
+_CHECKED_TTL_MIN, _CHECKED_TTL_MAX = 1, 60
 _OVERTAKE_SECONDS = 0.05  # less than a query, so the overtaken reader's value is still the latest
 _BURST_SIZE = 20
+
+_KEYS = 100  # in `run_avalanche`
+_SPARE_QUERIES_PER_SECOND = 50
+_WAVE_WINDOW_MS = 500
+# With so many, an estimate is off by about 0.1 keys, and a verdict allows 0.5 by rounding.
+_TTL_SAMPLES = 200_000
 
 _INSERT_STEPS_MAX = 20
 _STALL_SECONDS = 0.5
@@ -125,15 +136,16 @@ def stampede_table(
     plain: overload.Outcome,
     locked: overload.Outcome,
     stale: overload.Outcome,
-    early: overload.Outcome,
+    early: overload.Outcome | None = None,
 ) -> Table:
-    """Compare cache-aside, single flight, serving stale and XFetch on a hot key."""
-    runs = (
+    """Compare cache-aside, single flight, serving stale and, if given, XFetch on a hot key."""
+    runs = [
         (tr("cache-aside"), plain),
         (tr("single flight"), locked),
         (tr("serve stale"), stale),
-        ("XFetch", early),
-    )
+    ]
+    if early is not None:
+        runs.append(("XFetch", early))
     head = (
         tr("strategy"),
         tr("refreshes"),
@@ -301,8 +313,14 @@ def jitter_figure(ttl: float, seed: int) -> Figure:
     def draw(percent: int) -> Outcome:
         run = run_with(percent)
         fits = max(run.load) <= _CAPACITY
+        span = ttl * percent / 50
         expiry = (
-            tr("The 100 keys expire over a span of {seconds:g} s.", seconds=ttl * percent / 50)
+            tr(
+                "The 100 keys expire over a span of {seconds:g} s, or {rate:.0f} a second on "
+                "average.",
+                seconds=span,
+                rate=_KEYS / span,
+            )
             if percent
             else tr("The 100 keys expire at once.")
         )
@@ -344,12 +362,14 @@ def jitter_figure(ttl: float, seed: int) -> Figure:
     )
 
 
-def repeat_stampede(world: WorldName, seed: int, plain: Function, single_flight: Function) -> None:
+def repeat_stampede(
+    world: WorldName, seed: int, plain: Function, single_flight: Function, *, ttl: float = 3
+) -> None:
     """Run a short stampede with both strategies, and print how many reads queried the database."""
     print_server(world)
     queries = []
     for strategy in (plain, single_flight):
-        run = overload.run_stampede(strategy, world, seed, seconds=4)
+        run = overload.run_stampede(strategy, world, seed, ttl=ttl, seconds=ttl + 1)
         queries.append(run.queries)
         print(
             tr(
@@ -364,15 +384,32 @@ def repeat_stampede(world: WorldName, seed: int, plain: Function, single_flight:
 
 @exercise
 @new_process_per_call
-def check_never_wait(get: Function) -> str:
-    """Check a read that refreshes in the background, under traffic, races and failures."""
-    trial = overload.run_stampede(get, max_staleness=3.5)
+def check_never_wait(get: Function, *, current_ttl: Callable[[], float] = lambda: 3) -> str:
+    """Check a read that refreshes in the background, under traffic, races and failures.
+
+    `current_ttl` returns the lesson's `TTL`, which a reader may change at any time.
+    """
+    ttl = current_ttl()
+    require(
+        _CHECKED_TTL_MIN <= ttl <= _CHECKED_TTL_MAX,
+        tr(
+            "This check waits for three expiries, so it needs a TTL of {low} to {high} seconds. "
+            "Change TTL at the top of the lesson, where it is now {ttl}.",
+            low=_CHECKED_TTL_MIN,
+            high=_CHECKED_TTL_MAX,
+            ttl=ttl,
+        ),
+    )
+    expired_after = ttl + _REFRESH_SECONDS
+    seconds = overload.three_expiries_seconds(ttl)
+    trial = overload.run_stampede(get, seconds=seconds, max_staleness=expired_after)
     require(not trial.problems, join_sentences(trial.problems))
     require(
         len(trial.bursts) >= 3,
         tr(
-            "In 11 s the value should be refreshed three times, but it was out of date after the "
-            "second expiry. When does your lock end?"
+            "In {seconds:g} s the value should be refreshed three times, but it was out of date "
+            "after the second expiry. When does your lock end?",
+            seconds=seconds,
         ),
     )
     require(
@@ -389,7 +426,7 @@ def check_never_wait(get: Function) -> str:
     for check in (_check_failed_refresh, _check_competing_readers, _check_crashed_refresh):
         with SingleLab() as lab:
             shop = Application(lab, get, database=Database(workers=100, latency=_QUERY_SECONDS))
-            check(shop)
+            check(shop, expired_after)
             require_right_values(shop)
     return tr("One query per expiry, and none of {reads} reads waited.", reads=trial.reads)
 
@@ -409,8 +446,12 @@ def check_insert(insert: Function, *, get: Function, prepare: Function) -> str:
 
 @exercise
 def check_ttl(ttl_ms: Callable[[], int]) -> str:
-    """Check a jittered TTL against the deadline, and then in an avalanche."""
-    ttls = [ttl_ms() for _ in range(200_000)]
+    """Check a jittered TTL against the deadline, and against the database's spare capacity.
+
+    It judges the distribution, because one simulated avalanche has lucky and unlucky draws.
+    """
+    with SeededRandom("check_ttl").installed():
+        ttls = [ttl_ms() for _ in range(_TTL_SAMPLES)]
     if invalid := [ttl for ttl in ttls if not (isinstance(ttl, int) and ttl > 0)]:
         require(False, tr("Redis needs a positive integer, and got {ttl!r}.", ttl=invalid[0]))
     require(
@@ -421,18 +462,41 @@ def check_ttl(ttl_ms: Callable[[], int]) -> str:
             ttl=max(ttls),
         ),
     )
-    trial = overload.run_avalanche(_cache_aside(ttl_ms), seconds=8)
+    mean = fmean(ttls)
+    rate = round(_KEYS * 1000 / mean)
     require(
-        not trial.problems,
+        rate <= _SPARE_QUERIES_PER_SECOND,
         tr(
-            "With TTLs from {shortest} to {longest} ms, up to {queue} queries were waiting. How "
-            "many keys expire per second, and how many can the database reload?",
-            shortest=min(ttls),
-            longest=max(ttls),
-            queue=trial.longest_queue,
+            "Your TTLs average {mean:,.0f} ms, so in the long run {rate:,} of the 100 keys expire "
+            "per second, and the limit is 50. How long must the average TTL be?",
+            mean=mean,
+            rate=rate,
         ),
     )
-    return tr("The queue never grew beyond {queue}.", queue=trial.longest_queue)
+    wave = round(_KEYS * _busiest_share(ttls, _WAVE_WINDOW_MS))
+    require(
+        wave <= _SPARE_QUERIES_PER_SECOND * _WAVE_WINDOW_MS / 1000,
+        tr(
+            "With TTLs from {shortest} to {longest} ms, {keys} of the 100 keys expire in the "
+            "busiest half second, and the limit is 25. Over how long must they be spread evenly?",
+            shortest=min(ttls),
+            longest=max(ttls),
+            keys=wave,
+        ),
+    )
+    return tr(
+        "On average, {keys} keys expire in the first wave's busiest half second, and {rate} per "
+        "second in the long run.",
+        keys=wave,
+        rate=rate,
+    )
+
+
+def _busiest_share(ttls: list[int], window: int) -> float:
+    """Return the largest share of the TTLs that end within one window of so many milliseconds."""
+    ordered = sorted(ttls)
+    counts = (bisect_left(ordered, ttl + window) - bisect_left(ordered, ttl) for ttl in set(ttls))
+    return max(counts) / len(ttls)
 
 
 def _row_label(strategy: str, run: overload.Outcome) -> str:
@@ -456,11 +520,11 @@ def _cache_aside(ttl_ms: Callable[[], int]) -> Function:
     return get
 
 
-def _expired_keys(shop: Application, number: int) -> list[str]:
+def _expired_keys(shop: Application, number: int, expired_after: float) -> list[str]:
     """Cache some rows, and wait until they have logically expired."""
     keys = shop.workload.all_keys()[:number]
     shop.play([Arrival(0, "get", key) for key in keys])
-    shop.advance(_EXPIRED_SECONDS)
+    shop.advance(expired_after)
     return keys
 
 
@@ -468,8 +532,8 @@ def _five_seconds_of_reads(key: str) -> list[Arrival]:
     return [Arrival(tenth / 10, "get", key) for tenth in range(1, 53)]
 
 
-def _check_failed_refresh(shop: Application) -> None:
-    (key,) = _expired_keys(shop, 1)
+def _check_failed_refresh(shop: Application, expired_after: float) -> None:
+    (key,) = _expired_keys(shop, 1, expired_after)
     shop.lab.run(shop.database.restart(0.1))
     report = shop.play([Arrival(0, "get", key), *_five_seconds_of_reads(key)])
     require(
@@ -480,9 +544,9 @@ def _check_failed_refresh(shop: Application) -> None:
     )
 
 
-def _check_competing_readers(shop: Application) -> None:
+def _check_competing_readers(shop: Application, expired_after: float) -> None:
     """Let many readers find one expired key at once, and two overtake a third at each step."""
-    burst_key, *keys = _expired_keys(shop, STEPS_MAX)
+    burst_key, *keys = _expired_keys(shop, STEPS_MAX, expired_after)
     plan = [Arrival(0, "get", burst_key)] * _BURST_SIZE
     for step, key in enumerate(keys, 1):
         plan.append(Arrival(0, "get", key, pauses=(0,) * step + (_OVERTAKE_SECONDS,)))
@@ -514,14 +578,19 @@ def _check_competing_readers(shop: Application) -> None:
         )
 
 
-def _check_crashed_refresh(shop: Application) -> None:
+def _check_crashed_refresh(shop: Application, expired_after: float) -> None:
     """Crash the reader that finds an expired key, before each of its steps."""
-    (key,) = _expired_keys(shop, 1)
+    (key,) = _expired_keys(shop, 1, expired_after)
     for step in range(1, STEPS_MAX):
         crashed = shop.submit(Arrival(0, "get", key, crash_before=step))
         report = shop.play(_five_seconds_of_reads(key))
         if len(crashed.steps) < step:
             return  # it has no such step
+        has_stored = any(each.target == DATABASE for each in crashed.steps[:-1])
+        if has_stored and expired_after > _RETRY_SECONDS:
+            # Its value is still fresh, so only the next expiry shows what became of the lock.
+            shop.advance(expired_after)
+            report = shop.play(_five_seconds_of_reads(key))
         require(
             any(query.request is not crashed for query in report.queries),
             tr(
@@ -530,7 +599,7 @@ def _check_crashed_refresh(shop: Application) -> None:
                 command=crashed.steps[-1].command,
             ),
         )
-        shop.advance(_EXPIRED_SECONDS)
+        shop.advance(expired_after)
 
 
 class _InsertTrial:

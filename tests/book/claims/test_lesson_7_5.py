@@ -15,14 +15,16 @@ from redislab.caching import Application, Arrival, Database, StaleAtMost, Worklo
 from redislab.caching.strategies import strategy as named_strategy
 from redislab.caching.strategies import write_then_delete
 from redislab.experiments.overload import run_avalanche, run_penetration, run_stampede
+from tests.examples.caching.snippets import find
 from tests.notebooks.definitions import lesson_code, load_definitions
 from tests.tiers import sweep
 
 SIGMAS = 4
 SCRAPER = 1_000_000
 
+SOURCES = [*lesson_code("07-caching/stampede"), find("stampede", "def xfetch(").source]
 
-lesson = SimpleNamespace(**load_definitions(lesson_code("07-caching/stampede")))
+lesson = SimpleNamespace(**load_definitions(SOURCES))
 BLOOM = {"missing_keys": SCRAPER, "prepare": lesson.add_to_filter}
 
 # The scenario, the strategy, the options, and a part of the problem that it must have, if any.
@@ -176,6 +178,15 @@ def test_strategy_that_needs_an_old_value_stampedes_on_a_cold_key(strategy):
         app = Application(lab, getattr(lesson, strategy), database=Database(latency=0.2))
         report = app.play([Arrival(read / 100, "get", "product:1") for read in range(20)])
     assert len(report.queries) == 20
+
+
+@pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)])
+def test_eight_bit_filter_passes_its_two_products_and_seven_false_positives(world):
+    names = {"world": world, "seed": 1}
+    exec(find("stampede", 'setbit("tiny"').source, names)
+    row = names["row"]
+    passed = {10 * tens + ones for tens in range(8) for ones in range(8) if row[tens] and row[ones]}
+    assert passed == {14, 46} | {11, 16, 41, 44, 61, 64, 66}
 
 
 # The rows are from the documentation of BF.RESERVE.

@@ -28,6 +28,7 @@ SHOWS_A_BUG = {
     "deploying": ["failed = []", "def show_both", "update(cache, db, 1, 50,"],
 }
 DRIVES_A_LAB = {
+    "stampede": ['setbit("tiny"'],
     "eviction": ['"3mb"', "Keys were evicted", "'freq'"],
     "hot-keys": [
         *("HLEN", "slower-than", "del_wait", "LATENCY"),

@@ -310,6 +310,47 @@
       check_never_wait(never_wait)
     says: returned a wrong value
     misjudged: true
+  # The reader has changed the TTL at the top of the lesson.
+  - code: |
+      TTL = 6
+      async def never_wait(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry and await cache.set(f"lock:{key}", 1, nx=True, ex=1):
+              asyncio.create_task(refresh(cache, db, key))
+          return value
+      check_never_wait(never_wait)
+    right: true
+    misjudged: true
+  - code: |
+      TTL = 6
+      check_never_wait(serve_stale)
+    says: waited for the database
+    exhaustive: true
+  - code: |
+      # It releases the lock in a step of its own, after the value is stored.
+      TTL = 6
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          async def work():
+              await refresh(cache, db, key)
+              await cache.delete(f"lock:{key}")
+          if time.time() >= expiry and await cache.set(f"lock:{key}", 1, nx=True, ex=2):
+              asyncio.create_task(work())
+          return value
+      check_never_wait(read)
+    right: true
+    exhaustive: true
+  - code: |
+      TTL = 3600
+      check_never_wait(serve_stale)
+    says: where it is now 3600
+    exhaustive: true
   # A background task takes a two-second Redis lock and refreshes, so no read waits and a failed
   # refresh is retried when the lock expires.
   - code: |
@@ -565,7 +606,7 @@
   - code: |
       import random
       check_ttl(lambda: random.randint(3150, 3500))
-    says: queries were waiting
+    says: in the busiest half second
   - code: |
       import random
       check_ttl(lambda: random.randint(1500, 4000))
@@ -577,12 +618,12 @@
   - code: |
       import random
       check_ttl(lambda: 3000)
-    says: queries were waiting
+    says: in the busiest half second
     exhaustive: true
   - code: |
       import random
       check_ttl(lambda: random.randint(100, 1000))
-    says: queries were waiting
+    says: in the long run
     exhaustive: true
   - code: |
       import random
@@ -593,22 +634,22 @@
       import random
       drawn_once = random.randint(2500, 3500)
       check_ttl(lambda: drawn_once)
-    says: queries were waiting
+    says: in the busiest half second
     exhaustive: true
   - code: |
       import random
       check_ttl(lambda: random.choice([1750, 3500]))
-    says: queries were waiting
+    says: in the busiest half second
     exhaustive: true
   - code: |
       import random
       check_ttl(lambda: min(3500, random.randint(2500, 6000)))
-    says: queries were waiting
+    says: in the busiest half second
     exhaustive: true
   - code: |
       import time
       check_ttl(lambda: 3500 - int(time.time() * 1000) % 100)
-    says: queries were waiting
+    says: in the busiest half second
     exhaustive: true
   - code: |
       import random
@@ -663,4 +704,32 @@
       import random
       check_ttl(lambda: random.randint(1500, 3500))
     right: true
+    exhaustive: true
+  # These two have the same distribution, and 1.5 seconds are too few.
+  - code: |
+      import random
+      check_ttl(lambda: round(random.uniform(2000, 3500)))
+    says: in the busiest half second
+    misjudged: true
+  - code: |
+      import random
+      check_ttl(lambda: random.randint(2000, 3500))
+    says: in the busiest half second
+    exhaustive: true
+  - code: |
+      import random
+      check_ttl(lambda: random.randint(2200, 3500))
+    says: in the busiest half second
+    misjudged: true
+  # The range is wide enough, but most TTLs are near its middle.
+  - code: |
+      import random
+      check_ttl(lambda: round(random.triangular(1000, 3500)))
+    says: in the busiest half second
+    exhaustive: true
+  # The first wave is flat enough, but the keys come back too soon.
+  - code: |
+      import random
+      check_ttl(lambda: random.randint(1, 3500))
+    says: in the long run
     exhaustive: true
