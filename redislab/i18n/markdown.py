@@ -1,9 +1,10 @@
 """Translate MyST Markdown, one passage at a time.
 
 A passage is a paragraph, a heading, a table row, a directive's title, a caption, an alternative
-text, a glossary term, the words in a formula or a comment in a code block. Its line breaks don't
-count, so rewrapping the English keeps its translation. Everything between the passages is copied,
-so a translation cannot change a page's structure. So is the body of an unknown directive.
+text, a glossary term, the words in a formula, a comment in a code block or the advice that a Bash
+block prints when a command fails. Its line breaks don't count, so rewrapping the English keeps its
+translation. Everything between the passages is copied, so a translation cannot change a page's
+structure. So is the body of an unknown directive.
 """
 
 import json
@@ -43,6 +44,8 @@ _COMMENT_SIGNS = {
     "sql": "--",
 }
 
+# A whole sentence without expansions, unlike an `echo` that writes a line of a config file.
+_BASH_ADVICE = re.compile(r'^[^#]*\becho "([A-Z][^"$`\\]* [^"$`\\]*\.)"(?=$|;)')
 _DIRECTIVE = re.compile(r"\s*\{([^\s{}]+)\}(.*)")
 _PROSE_OPTION = re.compile(r"\s*(?:alt|caption|img-alt|link-alt|subtitle): +")
 _ROW_INDENT = re.compile(r"(?:[\s>]|(?:[-*+:]|\d+[.)])\s)*")
@@ -166,6 +169,8 @@ class _Translator:
         if sign := _COMMENT_SIGNS.get(language):
             comment = re.compile(rf"(?:^\s*|\s\s|; ){sign} (.*)")
             self._matches(comment, lines, COMMENT)
+        if language == "bash":
+            self._matches(_BASH_ADVICE, lines)
 
     def _matches(self, pattern: re.Pattern[str], lines: Sequence[Line], context: str = "") -> None:
         """Translate the group of each match of a pattern."""

@@ -48,6 +48,7 @@ STANDARD = [
     "(no)=\n# yes\n% no\n\n{#also-no .no}\nyes",
     "$$\n\\text{yes} = no\n$$ (no)\n\n```{math}\n\\text{yes} no\n```",
     "```{code-block} python\n:name: no\nno = 1  # yes\n```",
+    '```bash\nno || echo "A yes."\necho "no no" > no\necho "A $no."\nno  # echo "A yes."\n```',
     "````markdown\n# no\n```{note}\nno\n```\n````",
     "![yes](no.png)\n\n![](no.png){width=50px}",
     '<div class="no"\n  title="no > no">\n<p>yes <b>yes</b></p>\n</div>',
