@@ -68,7 +68,7 @@ redis-server() {
   local settings="$* $(cat -- "$1" 2>/dev/null)"
   [[ $settings = *"daemonize yes"* ]] || return 0
   [[ $settings =~ port\ ([0-9]+) ]] && wait_for_port "${BASH_REMATCH[1]}"
-  [[ $settings =~ logfile\ [[:alnum:]] ]] || echo "redis-server $* keeps no log"
+  [[ $settings =~ logfile\ \"?[[:alnum:]] ]] || echo "redis-server $* keeps no log"
 }
 nutcracker() {
   command nutcracker "$@" || return
