@@ -121,7 +121,7 @@ def configuration_files():
         pytest.param(text, id=name)
         for lesson in lessons(ROOT)
         for name, text in re.findall(
-            r"(?ms)^cat > (\S+) <<'CONF'\n(.*?)^CONF$", markdown_text(lesson)
+            r"(?ms)\bcat > (\S+) <<'CONF'\n(.*?)^CONF$", markdown_text(lesson)
         )
     ]
 
