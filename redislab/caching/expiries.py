@@ -13,7 +13,7 @@ from redislab.labs.lab import Lab
 _SIMULATED_SECONDS_MAX = 75.0
 _REAL_SECONDS_MAX = 3.0
 _AWAKE_SECONDS = 10.0  # for background work, such as a delayed delete
-_UNITS_PER_SECOND = {"EX": 1, "PX": 1000}
+_UNITS_PER_SECOND = {"EX": 1, "PX": 1000, "SETEX": 1, "PSETEX": 1000}
 
 
 def expiry_times(lab: Lab) -> list[float]:
@@ -32,14 +32,13 @@ def expiry_times(lab: Lab) -> list[float]:
 
 def stored_ttls(requests: Iterable[Request]) -> list[float]:
     """Return the TTL in seconds of each `SET` with which a request stored its own key."""
-    return [
-        float(amount) / _UNITS_PER_SECOND[option]
-        for request in requests
-        for step in request.steps
-        if step.arguments[:2] == ("SET", request.key)
-        for option, amount in pairwise(step.arguments[3:])
-        if option in _UNITS_PER_SECOND
-    ]
+    ttls = []
+    for request in requests:
+        for words in (x.arguments for x in request.steps if x.arguments[1:2] == (request.key,)):
+            # SETEX and PSETEX have their TTL right after the key.
+            options = pairwise(words[3:] if words[0] == "SET" else (words[0], *words[2:3]))
+            ttls += [float(n) / _UNITS_PER_SECOND[x] for x, n in options if x in _UNITS_PER_SECOND]
+    return ttls
 
 
 def last_of_each_group(times: list[float], groups: int) -> list[float]:

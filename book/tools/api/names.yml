@@ -15,7 +15,7 @@ imported:
   redislab.views.resume: [resume_recording]
   redislab.views.diagrams: []
   redislab.views.diagrams.figures: [latency, throughput]
-  redislab.views.diagrams.sharding: [bus_messages, waits]
+  redislab.views.diagrams.sharding: [waits]
   redislab.caching: [Application, ApplicationError, Arrival, Database, DatabaseBusyError, Failure,
     FreshAfter, Interleaving, MissRatioCurve, NeverStale, Query, Replay, Report, Request,
     SearchResult, StaleAtMost, StaleRead, Step, Trace, TraceError, Workload, belady_hits, explain,
@@ -53,7 +53,7 @@ received:
   redislab.caching.interleaving: [Call]
   redislab.caching.plans: [Fault, Plan]
   redislab.choosing.templates: [Setting]
-  redislab.experiments.big_key: [MigrationStall]
+  redislab.experiments.big_key: [ELEMENT_BYTES, MigrationStall]
   redislab.experiments.failed_delete.run: [Trial]
   redislab.experiments.flash_sale.runs: [Run, Scenario, Search, Step]
   redislab.experiments.gossip.analysis: [Traffic]

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from redislab import SingleLab
 from redislab.caching import Application, Arrival, Database, Workload
+from redislab.caching.expiries import stored_ttls
 from redislab.caching.handler import Function
 from redislab.caching.plans import row_key
 from redislab.experiments.on_call import (
@@ -41,6 +42,7 @@ __all__ = [
 
 _DRAIN_SECONDS = 30  # for the queries that wait in the database or in the reader's code
 _STEPS_MAX = 8
+_TTL_SECONDS_MIN = 40
 _QUERIES_IN_TIME = WORKERS * (TIMEOUT_SECONDS - QUERY_SECONDS) / QUERY_SECONDS  # in the queue
 
 
@@ -259,6 +261,9 @@ def check_self_healing(get: Function) -> str:
         site.lose_cache()
         has_recovered = site.run_until_recovered(70)
         ttls = _ttls(site.app).values()
+        # Near the shortest TTL that works, one run is luck. So the task states a range, for all.
+        chosen = stored_ttls(site.app.requests)
+        is_too_short = min(chosen, default=_TTL_SECONDS_MIN) < _TTL_SECONDS_MIN
         seconds = site.recovered_after
         # Later checks use this lab, as the answer may keep tasks or a semaphore of its loop.
         site.app.stop()
@@ -271,6 +276,10 @@ def check_self_healing(get: Function) -> str:
             )
             require(False, join_sentences([problem, _why_still_down(site.app, ttls)]))
         require(
+            not is_too_short,
+            tr("The site is back this time, but a key got less than 40 seconds. Try a longer TTL."),
+        )
+        require(
             len(ttls) >= 25,
             tr(
                 "The site is back, but Redis has only {keys} keys. Other processes can't use what "
@@ -279,7 +288,7 @@ def check_self_healing(get: Function) -> str:
             ),
         )
         require(
-            -1 not in ttls and max(ttls) <= 60,
+            -1 not in ttls and max([*ttls, *chosen]) <= 60,
             tr(
                 "The site is back, but a stale value would stay in the cache for more than a "
                 "minute. Keep the TTL."

@@ -375,3 +375,26 @@
     says: "Try a longer TTL"
     never: "Does cache.set run"
     misjudged: true
+  - code: |
+      import asyncio
+      import random
+      async def get(cache, db, key):
+          async def load():
+              row = await db.read(key)
+              await cache.set(key, row, ex=45 - random.randint(0, 15))
+              return row
+          return await cache.get(key) or await asyncio.shield(load())
+      check_self_healing(get)
+    says: "Try a longer TTL"
+    misjudged: true
+  - code: |
+      import asyncio
+      import random
+      async def get(cache, db, key):
+          async def load():
+              row = await db.read(key)
+              await cache.set(key, row, ex=random.randint(40, 50))
+              return row
+          return await cache.get(key) or await asyncio.shield(load())
+      check_self_healing(get)
+    right: true
