@@ -98,12 +98,17 @@ def answers_to_try(lesson, number):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.timeout(1800)
-@pytest.mark.parametrize(("lesson", "number"), EXERCISES)
-def test_verdicts_are_the_same_under_twenty_seeds(lesson, number, scrambled, monkeypatch):
-    # Decided here, because analyzing every lesson would slow down each collection of the tests.
-    if not (pairs := answers_to_try(lesson, number)):
-        pytest.skip("no answer to this exercise is random")
+@pytest.mark.timeout(7200)
+def test_verdicts_are_the_same_under_twenty_seeds(scrambled, monkeypatch, subtests):
+    # Found here, because analyzing every lesson would slow down each collection of the tests.
+    found = [(each, pairs) for each in EXERCISES if (pairs := answers_to_try(*each.values))]
+    assert found
+    for each, pairs in found:
+        with subtests.test(each.id):
+            check_under_each_seed(*each.values, pairs, scrambled, monkeypatch)
+
+
+def check_under_each_seed(lesson, number, pairs, scrambled, monkeypatch):
     # Chapter 7's checkers collect garbage after each wrong answer. Spare them what came before.
     gc.collect()
     gc.freeze()

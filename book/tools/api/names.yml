@@ -15,7 +15,7 @@ imported:
   redislab.views.resume: [resume_recording]
   redislab.views.diagrams: []
   redislab.views.diagrams.figures: [latency, throughput]
-  redislab.views.diagrams.sharding: [waits]
+  redislab.views.diagrams.sharding: [bus_messages, waits]
   redislab.caching: [Application, ApplicationError, Arrival, Database, DatabaseBusyError, Failure,
     FreshAfter, Interleaving, MissRatioCurve, NeverStale, Query, Replay, Report, Request,
     SearchResult, StaleAtMost, StaleRead, Step, Trace, TraceError, Workload, belady_hits, explain,
