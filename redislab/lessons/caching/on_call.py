@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from redislab import SingleLab
@@ -274,7 +274,8 @@ def check_self_healing(get: Function) -> str:
                 "After 70 seconds the site was still down, with {keys} keys in the cache.",
                 keys=len(ttls),
             )
-            require(False, join_sentences([problem, _why_still_down(site.app, ttls)]))
+            reason = _why_still_down(site.app, is_too_short=is_too_short)
+            require(False, join_sentences([problem, reason]))
         require(
             not is_too_short,
             tr("The site is back this time, but a key got less than 40 seconds. Try a longer TTL."),
@@ -308,11 +309,11 @@ def _is_step(step: object) -> bool:
     return False
 
 
-def _why_still_down(app: Application, ttls: Collection[int]) -> str:
-    """Find out why the site didn't recover, given the seconds that its keys had left."""
+def _why_still_down(app: Application, *, is_too_short: bool) -> str:
+    """Find out why the site didn't recover, given whether a TTL was below the task's range."""
     if not _caches_late_answer(app, row_key(KEYS), readers=1):
         return tr("Does cache.set run when the answer comes late?")
-    if all(0 <= ttl < INITIAL_TTL_SECONDS for ttl in ttls):
+    if is_too_short:
         return tr(
             "Late answers are cached, but they expire as fast as the database can replace them. "
             "Try a longer TTL."
