@@ -53,7 +53,7 @@ received:
   redislab.caching.interleaving: [Call]
   redislab.caching.plans: [Fault, Plan]
   redislab.choosing.templates: [Setting]
-  redislab.experiments.big_key: [ELEMENT_BYTES, MigrationStall]
+  redislab.experiments.big_key: [MigrationStall]
   redislab.experiments.failed_delete.run: [Trial]
   redislab.experiments.flash_sale.runs: [Run, Scenario, Search, Step]
   redislab.experiments.gossip.analysis: [Traffic]
