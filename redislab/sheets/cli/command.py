@@ -12,10 +12,11 @@ from redislab.sheets.cli.command_make import answers, list_sheets, make
 from redislab.sheets.cli.options import Options
 from redislab.sheets.grader.grading import grade
 from redislab.sheets.handout.printing import PrintingError
+from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD_MAX
 from redislab.sheets.submissions.matching import VERSIONS_MAX
-from redislab.sheets.submissions.override_file import ADD_COLUMN, COLUMNS, DEFAULT_FILE
-from redislab.sheets.submissions.overrides import NO_STUDENT
+from redislab.sheets.submissions.override_file import COLUMNS, DEFAULT_FILE
+from redislab.sheets.submissions.overrides import EVERYONE, NO_STUDENT
 from redislab.sheets.submissions.submission import BYTES_MAX
 from redislab.textfiles import encoding_name
 
@@ -44,20 +45,28 @@ folder or name it with --key.
 _GRADING_HELP = f"""\
 hand-ins:
   The files are copied into hand-ins/, beside the course key, with a folder per sheet and student.
-  Each run grades what is there, so you can delete a file, or move it to another student.
+  Each run grades what is there, so you can move a file to another student, or drop it by moving it
+  to the sheet's folder `dropped`. To merge an assistant's work, name their course's folder.
   A file belongs to the uploader that Moodle, Canvas or Blackboard put in its name. Other files are
   matched by a student's ID or folder in the path, and then by the ID on the sheet.
   The last version counts if the platform says which that is. Whatever the grader is unsure of is
   marked NEEDS REVIEW, and stays out of the gradebook until you decide.
 
 overrides:
-  Write your decisions in {DEFAULT_FILE}, which is read on every run. Students see the reasons.
-    {",".join(COLUMNS)},{ADD_COLUMN}
+  Write your decisions in {DEFAULT_FILE}. Every run reads all tables beside the key that have
+  "overrides" in their name. Students see the reasons.
+    {",".join(COLUMNS)}
     4711,3,,20,,Oral exam                     sets the total
     4712,3,4,2.5,x.ipynb,Right idea           sets question 4, as long as that file counts
     4712,3,,,,Late,-2                         subtracts points, or adds them
+    {EVERYONE},3,4,3,,Canceled                       sets question 4 for all who handed in
     4713,3,,,late/x.ipynb,Sent by email       assigns a file or folder to a student
     {NO_STUDENT},3,,,demo.ipynb,My own test         leaves a file out
+
+remembered options:
+  These count in later runs too, until you give them another value: --overrides, --encoding, and
+  for each sheet --edition, --id-column, --name-column, --gradebook-column, --missing-zero,
+  --seconds and --accept-changes. They are kept in hand-ins/settings/.
 
 limits:
   a single file: {BYTES_MAX // 1_000_000} MB, and {VERSIONS_MAX} versions per student
@@ -136,7 +145,8 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         type=paths.expand,
         nargs="?",
         metavar="HAND-INS",
-        help="a folder, a zip file or a single notebook to copy into hand-ins/",
+        help="a folder, a zip file or a single notebook to copy into hand-ins/, or an assistant's"
+        " course to merge",
     )
     add_path("--students", "the class list")
     _add_class_arguments(parser, "feedback page, unless it needs review,")
@@ -158,7 +168,7 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         help="the edition that you handed out (default: the one that `make` recorded,"
         " or else that of most students)",
     )
-    add_path("--overrides", f"manual overrides, see below (default: {DEFAULT_FILE} or .xlsx)")
+    add_path("--overrides", "one more table of overrides, see below")
     add_path("--out", "write the table of grades to this file", "CSV")
     add("--plain", action="store_true", help="format that table for scripts, not spreadsheets")
     add_path("--gradebook", "write a file to import into the class list's platform")
@@ -167,7 +177,11 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="HEADING",
         help="the gradebook column to fill in (default: the one named after the sheet)",
     )
-    add("--missing-zero", action="store_true", help="give 0 to those who handed in nothing")
+    add(
+        "--missing-zero",
+        action=argparse.BooleanOptionalAction,
+        help="give 0 to those who handed in nothing",
+    )
     add("--replace-grades", action="store_true", help="also replace the gradebook's numbers")
     add_path("--feedback", "the folder for feedback pages (default: beside the table)", "DIR")
     add(
@@ -180,8 +194,7 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "--seconds",
         type=float,
-        default=Options.seconds,
-        help="the CPU time that one notebook may use (default: %(default)g)",
+        help=f"the CPU time that one notebook may use (default: {Limits.cpu_seconds:g})",
     )
     add("--force", action="store_true", help=_FORCE_HELP)
 

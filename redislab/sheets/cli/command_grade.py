@@ -1,5 +1,6 @@
 """`redislab sheets grade`: grade submitted exercise sheets; write grades, feedback, a gradebook."""
 
+import re
 import tempfile
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
@@ -9,35 +10,43 @@ from pathlib import Path
 
 from redislab.i18n import join_list
 from redislab.sheets.catalog import SHEETS, find_sheet
-from redislab.sheets.cli import report
-from redislab.sheets.cli.command_make import remember_encoding, roster_of, table_encoding
+from redislab.sheets.cli import remembered, report
 from redislab.sheets.cli.console import Progress, plural, print_line
 from redislab.sheets.cli.grade_files import GradeFiles
 from redislab.sheets.cli.options import Options
 from redislab.sheets.cli.student_sheets import own_sheet_of
 from redislab.sheets.course import privacy
-from redislab.sheets.course.course_key import key_file, key_files, key_fingerprint, load_key
-from redislab.sheets.course.outputs import blank_handouts, handed_out_edition
-from redislab.sheets.grader import gradebook, upgrade
+from redislab.sheets.course.course_key import key_files, load_key
+from redislab.sheets.course.outputs import blank_handouts
+from redislab.sheets.course.settings import HAND_INS, Settings
+from redislab.sheets.grader import gradebook, merging, upgrade
 from redislab.sheets.grader.cache import MarksCache
+from redislab.sheets.grader.history import History
 from redislab.sheets.grader.marks import Grade
 from redislab.sheets.grader.results import Outcome, Version, finalize_grades, versions_of
-from redislab.sheets.grader.words import WordsTable, rewritten_answers
+from redislab.sheets.grader.words import WordsTable, file_name, rewritten_answers
 from redislab.sheets.handout import notebooks, stamps
 from redislab.sheets.handout.moodle_zip import MoodleZip, find_moodle_zips
 from redislab.sheets.own.proof import prove
 from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.parsing.forms import Program
 from redislab.sheets.roster.classlist import ClassListError
+from redislab.sheets.roster.files import saved_copies
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.archives import File, collect
-from redislab.sheets.submissions.hand_ins import HandIns, without_known
-from redislab.sheets.submissions.matching import full_name, match_files, with_known_sheet
-from redislab.sheets.submissions.override_file import DEFAULT_FILE, find_overrides
+from redislab.sheets.submissions.attempts import handed_in_for
+from redislab.sheets.submissions.hand_ins import HandIns, is_dropped, unclear_drops, without_known
+from redislab.sheets.submissions.matching import match_files, with_known_sheet
+from redislab.sheets.submissions.override_file import (
+    DEFAULT_FILE,
+    find_overrides,
+    is_table_name,
+    remember_overrides,
+)
 from redislab.sheets.submissions.overrides import Overrides
 from redislab.sheets.submissions.records import Flag, SubmissionBatch, Task
-from redislab.sheets.submissions.upload_times import not_downloaded, upload_times, with_time
-from redislab.sheets.submissions.uploaders import Directory
+from redislab.sheets.submissions.upload_times import check_worksheet, with_time, worksheet_entries
+from redislab.sheets.submissions.uploaders import Directory, uploader_in
 
 type Grader = Callable[..., Iterable[Grade]]
 """A function like `grading.grade`."""
@@ -53,6 +62,7 @@ def grade_class(options: Options, grader: Grader) -> int:
     with course.hand_ins.locked(partial(print_line, "Waiting for another run to finish")):
         for path in upgrade.convert(course.hand_ins, course.key_id, course.files.folder):
             print_line(f"Converted {path} into {course.hand_ins.root}. It isn't read again.")
+        course.merge()
         course.read_tables()
         with tempfile.TemporaryDirectory(prefix="redislab-copies-") as copies:
             given = course.collect(Path(copies))
@@ -62,7 +72,7 @@ def grade_class(options: Options, grader: Grader) -> int:
                 print_line(f"not graded: {file.name}: {course.known(file).reason}")
             print_line("No sheet could be graded. To keep such files, name theirs with --sheet.")
             return 1
-        remember_encoding(options)
+        course.remember(batches)
         course.finish(batches, [course.graded(batch, grader) for batch in batches])
     return 0 if any(batch.students for batch in batches) else 1
 
@@ -72,7 +82,7 @@ def _check_options(options: Options) -> None:
         raise ValueError("name the hand-ins, or add --sheet to grade the stored ones again")
     if options.folder and not options.folder.exists():
         raise ValueError(f"no such folder or zip file: {options.folder}")
-    if options.jobs < 1 or options.seconds <= 0:
+    if options.jobs < 1 or (options.seconds is not None and options.seconds <= 0):
         raise ValueError("--jobs and --seconds must be greater than zero")
     if options.gradebook and options.students is None:
         raise ValueError("--gradebook needs --students with the class list from your platform")
@@ -86,40 +96,84 @@ class _Course:
     """The inputs and outputs that the options name, and the steps of a run."""
 
     def __init__(self, options: Options) -> None:
-        self.options, self.own, self.roster = options, own_sheet_of(options), roster_of(options)
+        self.options, self.own = options, own_sheet_of(options)
+        self.settings = settings = Settings.of(options.key)
+        self.sheet = (self.own or find_sheet(options.sheet)).name if options.sheet else ""
+        sheets = [self.sheet] if self.sheet else settings.sheets()
+        self.roster = remembered.roster_of(options, settings, sheets)
         self.students = self.roster.students if self.roster else []
         self.platform = self.roster.platform if self.roster else ""
         self.key, _ = load_key(options.key, may_create=False)
-        self.key_id, self.home = key_fingerprint(self.key), (key_file(options.key) or Path()).parent
+        self.key_id, self.home = settings.key_id, settings.home
+        self.encoding = remembered.table_encoding(options, settings)
         self.hand_ins = HandIns(self.home)
+        self.history = History(self.hand_ins, has_class_list=self.roster is not None)
+        self.theirs = merging.other_course(options.folder, self.home) if options.folder else None
         self.files = GradeFiles(options, self.roster, self.key_id, self.own)
-        self.inputs = [*key_files(options.key), self.home / upgrade.OLD_STORE]
+        self.inputs = [*key_files(options.key), self.home / upgrade.OLD_STORE, settings.folder]
         self.inputs += filter(None, [options.students, self.own.path if self.own else None])
-        self.overrides: Overrides | None = None
+        self.overrides = Overrides()
+        self.warnings: list[str] = []
+        self.stored: dict[str, list[File]] = {}
+        self.options_of = cache(partial(remembered.for_sheet, options, settings))
+
+    def merge(self) -> None:
+        """Bring in the files and decisions of the other course, if the command was given one."""
+        if self.theirs is None:
+            return
+        merge = merging.Merge(self.hand_ins, self.settings, self.theirs, self.files.separator)
+        # The folder around a renamed copy of `hand-ins` may be anything.
+        paths = find_overrides(merge.settings)[0] if self.theirs.root.name == HAND_INS else []
+        encoding = merge.settings.read().get("encoding") or self.encoding
+        own = [*merge.settings.sheets(), *self.theirs.folders()]
+        rows = self._read_overrides(paths, encoding, own).rows
+        ours = self._read_overrides(self._find_overrides()[0], self.encoding).rows
+        lines = list(merge.run(ours, rows, self.encoding)) or ["nothing was new"]
+        print_line("\n  ".join([f"Merged {self.options.folder}:", *lines]))
+        self.warnings += merge.warnings
 
     def read_tables(self) -> None:
         """Read the overrides, and check the table of words."""
-        if path := find_overrides(self.options.overrides, self.home):
-            privacy.keep_private([path])
-            encoding = table_encoding(self.options)
-            self.overrides = Overrides(path, self.students, encoding, cache(self._is_own))
-            print_line(f"Overrides: {plural(len(self.overrides.rows), 'row')} in {path}")
-            if self.overrides.note:
-                print_line(f"  {self.overrides.note}")
-        self.inputs.append(path or Path(DEFAULT_FILE))
+        paths, warnings = self._find_overrides()
+        privacy.keep_private(paths)
+        self.overrides = self._read_overrides(paths, self.encoding)
+        for path, table in self.overrides.tables.items():
+            print_line(f"Overrides: {plural(len(table.records), 'row')} in {path}")
+            if table.note:
+                print_line(f"  {table.note}")
+        self.warnings += warnings
+        self.inputs += paths
         if words := self._read_words():
             privacy.require_ignored([words.path])
             privacy.keep_private(words.paths)
             self.inputs += [words.path, *words.paths]
 
-    def _is_own(self, name: str) -> bool:
-        is_known = name in self.hand_ins.folders() or (self.own and name == self.own.name)
-        return name not in SHEETS and bool(is_known or handed_out_edition(self.options.key, name))
+    def _find_overrides(self) -> tuple[list[Path], list[str]]:
+        named = self.options.overrides
+        return find_overrides(self.settings, [named] if named else saved_copies(Path(DEFAULT_FILE)))
+
+    def _read_overrides(
+        self, paths: Sequence[Path], encoding: str | None, sheets: Sequence[str] = ()
+    ) -> Overrides:
+        own = {*sheets, *self.settings.sheets(), *self.hand_ins.folders(), self.sheet} - {*SHEETS}
+        return Overrides(
+            *paths, students=self.students, encoding=encoding, is_own_sheet=own.__contains__
+        )
+
+    def remember(self, batches: Sequence[SubmissionBatch]) -> None:
+        """Note the options that are decisions, once every check has passed."""
+        settings, decisions = self.settings, remembered.decisions_in(self.options, self.roster)
+        if self.own and self.options.accept_changes:
+            decisions["accepted"] = stamps.stamped(self.own, self.key).stamp
+        settings.update(encoding=self.encoding)
+        remember_overrides(settings, [*self.overrides.tables])
+        for batch in batches:
+            settings.update(batch.sheet, **decisions)
 
     def _read_words(self) -> WordsTable | None:
         if self.own is None or not self.own.in_words:
             return None
-        return WordsTable(self.home / f"{self.own.name}-words.csv", table_encoding(self.options))
+        return WordsTable(self.home / file_name(self.own.name), self.encoding)
 
     def collect(self, copies: Path) -> list[File]:
         """Return the files that the command was given, without the instructor's own."""
@@ -131,6 +185,8 @@ class _Course:
         folders = self.hand_ins.folders().values()
         if source is None or any(source.resolve().is_relative_to(x.resolve()) for x in folders):
             return []
+        if self.theirs:
+            return []
         moodle_zips = find_moodle_zips(source)
         if not source.is_dir() and moodle_zips:
             raise ValueError(f"{source} has the files for the students: name the hand-ins")
@@ -138,6 +194,7 @@ class _Course:
         ours += folders
         names_student = Directory(self.students, self.platform).names_student
         found = collect(source, names_student, ours, options.encoding, copies, self.hand_ins.parsed)
+        _check_no_course(source, found)
         sheets = [file.name for file in found if file.work]
         privacy.keep_submissions_private(source, sheets)
         blank = blank_handouts({name: source / name for name in sheets})
@@ -148,8 +205,8 @@ class _Course:
         for file in found:
             if file.work and file.work.encoding_note:
                 print_line(f"{file.name}: {file.work.encoding_note}")
-        times = upload_times(self.roster)
-        return [with_time(file, times) for file in found if file.name not in blank]
+        entries = worksheet_entries(self.roster)
+        return [with_time(file, entries, source) for file in found if file.name not in blank]
 
     def known(self, file: File) -> File:
         """Return a file with the canonical name of its sheet."""
@@ -158,18 +215,20 @@ class _Course:
     def _sheets(self, given: Sequence[File]) -> list[str]:
         """Return the sheets to grade: the named one, the given ones, or the folders named."""
         options, source = self.options, (self.options.folder or Path()).resolve()
-        named = []
+        named = [*self.theirs.folders()] if self.theirs else []
         for sheet, folder in self.hand_ins.folders().items():
             path = folder.resolve()
             if path.is_relative_to(source) or source.is_relative_to(path):
                 named.append(sheet)
+        if self.theirs and not named:
+            named = [*self.hand_ins.folders()]
         if options.folder and not given and not named:
             raise ValueError(f"no notebooks found in {options.folder}")
-        if options.sheet:
-            return [self.own.name if self.own else find_sheet(options.sheet).name]
+        if self.sheet:
+            return [self.sheet]
         sheets = sorted({file.work.sheet for file in map(self.known, given) if file.work})
         if not given:
-            sheets = [each for each in named if each in SHEETS]
+            sheets = sorted({*named} & {*SHEETS})
         if len(sheets) > 1 and (options.gradebook or options.moodle_zip):
             option = "--gradebook" if options.gradebook else "--moodle-zip"
             raise ValueError(
@@ -184,9 +243,8 @@ class _Course:
         self._check_places(sheets)
         for sheet in sheets:
             own = []
-            for file in given:
-                work = self.known(file).work
-                if self.options.sheet or work is None or work.sheet == sheet:
+            for file, concerns in zip(given, handed_in_for([*map(self.known, given)]), strict=True):
+                if self.options.sheet or concerns is None or sheet in concerns:
                     own.append(file)
             stored = self.hand_ins.read(sheet)
             new = without_known(own, stored)
@@ -199,6 +257,7 @@ class _Course:
         if batches:
             self.files.check(batches)
         for at, (batch, stored, new) in enumerate(plans):
+            self.hand_ins.make_folders(batch.sheet)
             if new:
                 filed = [(file, batch.filing.get(file.key)) for file in new]
                 self.hand_ins.add(batch.sheet, stored, filed, copies)
@@ -214,27 +273,28 @@ class _Course:
             if not is_given or any(map(path.is_relative_to, folders.values())):
                 raise ValueError(
                     f"{path} would count for nobody: move it to its student's folder in {place}, or"
-                    f" out of {root}. To merge two copies, run `cp -R OTHER/hand-ins/. {root}`"
+                    f" out of {root}. To merge an assistant's work, pass their course's folder"
                 )
 
     def _match(self, sheet: str, files: Sequence[File]) -> SubmissionBatch:
+        self.stored[sheet] = [file for file in files if file.stored]
         batch = match_files(
-            [self.known(file) for file in files],
+            [self.known(file) for file in files if not is_dropped(file)],
             self.key,
             self.students,
             sheet=sheet,
             platform=self.platform,
             edition=self.options.edition,
-            class_edition=handed_out_edition(self.options.key, sheet),
+            class_edition=self.settings.read(sheet).get("edition"),
             overrides=self.overrides,
             own=self.own,
+            dropped=[*filter(is_dropped, files)],
         )
-        origins = self.hand_ins.origins(sheet).values()
-        for student in not_downloaded(self.roster, origins) if self.roster else []:
-            batch.flags.append(Flag(student, "Moodle has a later upload", "always"))
-            batch.warnings.append(  # an override would hide the flag
-                f"Moodle has a later upload of {full_name(student)}: download the files again."
-            )
+        unclear = unclear_drops(self.stored[sheet])
+        for task in (each for each in batch.tasks if each.name in unclear):
+            text = f"{task.name} is the same as {unclear[task.name]}: drop both, or delete that one"
+            batch.flags.append(Flag(task.student, text, "always"))
+        check_worksheet(batch, self.roster, files, self.hand_ins.origins(sheet).values())
         return batch
 
     def _checked(self, batch: SubmissionBatch) -> SubmissionBatch:
@@ -244,18 +304,22 @@ class _Course:
         notebooks.source(batch.entry, batch.edition)  # refuses ungradable questions
         moved = []
         if self.own is not None:
-            _check_own_sheet(self.own, self.key, batch.tasks, accept=self.options.accept_changes)
+            accepted = self.settings.read(batch.sheet).get("accepted")
+            accept = (
+                self.options.accept_changes or accepted == stamps.stamped(self.own, self.key).stamp
+            )
+            _check_own_sheet(self.own, self.key, batch.tasks, accept=accept)
             stamped = {task.work.stamp for task in batch.tasks}
             moved = [stamps.first_moved(each, self.own, self.key) for each in stamped]
-        if self.overrides is not None:
-            self.overrides.check(batch, min(filter(None, moved), default=None))
+        self.overrides.check(batch, min(filter(None, moved), default=None))
         self._export(batch, [])
         _require_packages(batch.tasks)
         return batch
 
     def graded(self, batch: SubmissionBatch, grader: Grader) -> list[Version]:
         """Return a batch's graded notebooks, and run those that the cache lacks."""
-        limits = Limits(seconds=4 * self.options.seconds, cpu_seconds=self.options.seconds)
+        seconds = self.options_of(batch.sheet).seconds or Limits.cpu_seconds
+        limits = Limits(seconds=4 * seconds, cpu_seconds=seconds)
         marks = MarksCache(self.hand_ins.cache, limits)
         done, left = [], {}
         for task in batch.tasks:
@@ -282,28 +346,37 @@ class _Course:
         words = self._read_words()  # again, since the instructor may have saved it meanwhile
         if words is not None:
             graded = [[words.apply(each) for each in graded[0]]]
+        batches[0].warnings += dict.fromkeys(self.warnings)
         outcomes = []
         for batch, versions in zip(batches, graded, strict=True):
             outcomes.append(self._settle(batch, versions, words.path if words else None))
             for line in (*report.details(outcomes[-1]), ""):
                 print_line(line)
-        self.files.write(outcomes)
+        changes = self.files.write(outcomes, self.history)
         if words is not None:
             if data := words.updated(graded[0], self.files.separator):
                 privacy.write_private(words.path, data)
             for line in words.describe():
                 print_line(line)
+        stored = [file for files in self.stored.values() for file in files]
+        merging.note_decisions(self.settings, self.overrides.rows, stored)
+        for name in sorted({file.name for file in stored if is_dropped(file)}):
+            print_line(f"Dropped: {name}")
         print_line(f"The hand-ins are in {self.hand_ins.root}\n")
-        table = self.overrides.path if self.overrides else DEFAULT_FILE
-        for line in report.summary(outcomes, str(table)):
+        usual = saved_copies(self.home / DEFAULT_FILE) or [self.home / DEFAULT_FILE]
+        table = self.options.overrides or usual[0]
+        for line in report.summary(outcomes, str(table), changes):
             print_line(line)
+        self.history.close()
 
     def _settle(
         self, batch: SubmissionBatch, versions: list[Version], words: Path | None
     ) -> Outcome:
-        rewritten = rewritten_answers(self.own, batch.files.values(), versions) if self.own else {}
+        files = [*batch.files.values(), *filter(is_dropped, self.stored[batch.sheet])]
+        rewritten = rewritten_answers(self.own, files, versions) if self.own else {}
+        missing_zero = bool(self.options_of(batch.sheet).missing_zero)
         grades = finalize_grades(
-            batch, versions, self.overrides, rewritten, missing_zero=self.options.missing_zero
+            batch, versions, self.overrides, rewritten, missing_zero=missing_zero
         )
         export = self._export(batch, grades)
         for at, grade in enumerate(grades):
@@ -320,7 +393,7 @@ class _Course:
                 batch.entry.label,
                 sum(batch.questions.values()),
                 {each.student.id: each.points for each in grades if each.is_final},
-                column=self.options.gradebook_column,
+                column=self.options_of(batch.sheet).gradebook_column,
                 replace_grades=self.options.replace_grades,
                 missing={each.student.id for each in grades if each.is_missing},
             )
@@ -359,6 +432,20 @@ def _require_packages(tasks: Iterable[Task]) -> None:
             )
 
 
+def _check_no_course(source: Path, files: Iterable[File]) -> None:
+    """Raise ValueError for another course's files, which would come without its decisions."""
+    start = (
+        source.resolve().parts[-2:] if source.name.startswith("sheet-") and source.is_dir() else ()
+    )
+    for file in files:
+        path = "/".join(("", *start, *file.parts))
+        if re.search(rf"/{HAND_INS}/sheet-[^/]+/[^/]+/", path) and not uploader_in(file.parts[:1]):
+            raise ValueError(
+                f"{source} has files of a course's `{HAND_INS}`, such as {file.path}. To merge them"
+                " with their decisions, name that course's own folder, unpacked"
+            )
+
+
 def _check_outputs(outputs: Sequence[Path], inputs: Sequence[Path]) -> None:
     """Raise ValueError if an output path is a folder, an input or another output."""
     taken = {each.resolve() for each in inputs}
@@ -367,4 +454,6 @@ def _check_outputs(outputs: Sequence[Path], inputs: Sequence[Path]) -> None:
             raise ValueError(f"{path} is a folder: give the name of a file to write")
         if path.resolve() in taken:
             raise ValueError(f"{path} is already an input or another output: choose a new name")
+        if is_table_name(path.name):
+            raise ValueError(f"{path} would be read as overrides: choose another name")
         taken.add(path.resolve())

@@ -1,7 +1,6 @@
 """`redislab sheets list`, `make` and `answers`: the commands for handing out exercise sheets."""
 
 import textwrap
-from collections.abc import Callable
 from pathlib import Path
 
 from redislab.i18n import ENGLISH, tr, use_language
@@ -9,22 +8,18 @@ from redislab.i18n.messages import language_code
 from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
 from redislab.sheets.cli.options import Options
+from redislab.sheets.cli.remembered import COLUMN_OPTIONS, decisions_in, roster_of
 from redislab.sheets.cli.student_sheets import StudentSheets, own_sheet_of
 from redislab.sheets.course import privacy
 from redislab.sheets.course.course_key import KEY_FILE, key_file, load_key
-from redislab.sheets.course.outputs import (
-    LEDGER_FILE,
-    Outputs,
-    record_edition,
-    record_encoding,
-    recorded_encoding,
-)
+from redislab.sheets.course.outputs import Outputs
+from redislab.sheets.course.settings import HAND_INS, Settings
 from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.handout.moodle_zip import MoodleZip
 from redislab.sheets.handout.unedited import is_unedited
 from redislab.sheets.own.proof import prove
 from redislab.sheets.own_sheet import POINTS, OwnSheet
-from redislab.sheets.roster.classlist import Roster, Student, read_roster
+from redislab.sheets.roster.classlist import Roster, Student
 from redislab.sheets.seeds import SAMPLE, normalize_id
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.submissions.file_names import safe_filename
@@ -42,48 +37,10 @@ def list_sheets(_: Options) -> int:
     return 0
 
 
-def roster_of(options: Options) -> Roster | None:
-    """Read the class list, if one is given, and print how it was read."""
-    if options.students is None:
-        if options.id_column or options.name_column:
-            raise ValueError("--id-column and --name-column need a class list: add --students")
-        return None
-    privacy.keep_private([options.students])
-    roster = read_roster(
-        options.students,
-        id_column=options.id_column,
-        name_column=options.name_column,
-        encoding=table_encoding(options),
-    )
-    print_line(roster.describe())
-    return roster
-
-
-def table_encoding(options: Options) -> str | None:
-    """Return the encoding of the tables that aren't Unicode, which the course may remember."""
-    return options.encoding or recorded_encoding(options.key)
-
-
-def remember_encoding(options: Options) -> None:
-    """Note `--encoding` beside the course key. Call it once the tables have been accepted."""
-    if options.encoding:
-        _remember(record_encoding, "--encoding", options.key, options.encoding)
-
-
-def _remember(record: Callable[..., None], option: str, *arguments: object) -> None:
-    try:
-        record(*arguments)
-    except OSError as problem:  # the key may be in a read-only folder
-        print_line(
-            f"Could not note {option} {arguments[-1]} beside the key ({problem.strerror}), so add"
-            " that option when you grade."
-        )
-
-
 def make(options: Options) -> int:
     """Write a notebook for each student. All checks come before the first file, even the key."""
     chosen, out = _chosen_sheet(options), options.out or Path()
-    roster = roster_of(options)
+    roster = roster_of(options, Settings.of(options.key))
     students = [Student(_student_id(options))] if roster is None else roster.students
     stems = {f"sheet-{chosen.name}-{safe_filename(each.id)}": each for each in students}
     suffixes = [".ipynb"]
@@ -137,10 +94,26 @@ def make(options: Options) -> int:
         print_line(f"Feedback files to upload to Moodle: {moodle.path}")
     if options.print and ".pdf" not in suffixes:
         print_line("Chromium is not installed, so there are no PDFs. Print the HTML pages instead.")
-    remember_encoding(options)
-    if roster is not None or isinstance(chosen, OwnSheet):
-        _remember(record_edition, "--edition", options.key, chosen.name, edition)
+    _remember(options, chosen, roster)
     return 0
+
+
+def _remember(options: Options, chosen: CatalogEntry, roster: Roster | None) -> None:
+    """Note how a sheet was handed out to a class, and the encoding of the course's tables."""
+    settings, edition = Settings.of(options.key), options.edition or chosen.edition
+    try:
+        if options.encoding:
+            settings.update(encoding=options.encoding)
+        if roster is not None or isinstance(chosen, OwnSheet):
+            columns = dict.fromkeys(COLUMN_OPTIONS if roster else ())
+            settings.update(
+                chosen.name, **columns | decisions_in(options, roster) | {"edition": edition}
+            )
+    except OSError as problem:  # the key may be in a read-only folder
+        print_line(
+            f"Could not write to {settings.folder} ({problem.strerror}). When you grade, add"
+            f" --edition {edition}, and this run's options for the class list."
+        )
 
 
 def answers(options: Options) -> int:
@@ -178,7 +151,7 @@ def answers(options: Options) -> int:
 def _key_for_make(options: Options, out: Path, paths: list[Path]) -> str:
     """Return the key from its file, or create one if this is a new course that `make` can write."""
     if file := key_file(options.key):
-        privacy.require_ignored([file, file.resolve().with_name(LEDGER_FILE)])
+        privacy.require_ignored([file, file.with_name(HAND_INS)])
     elif options.key is not None:
         raise ValueError(
             f"course key file not found: {options.key}. Leave out --key to use or create"
@@ -194,7 +167,7 @@ def _key_for_make(options: Options, out: Path, paths: list[Path]) -> str:
     else:
         # No file can have been made with a key that doesn't exist yet.
         Outputs("make", "no key", force=options.force).check(paths)
-        privacy.require_ignored([Path(LEDGER_FILE)])
+        privacy.require_ignored([Path(HAND_INS)])
     return _load_course_key(options, may_create=True)
 
 

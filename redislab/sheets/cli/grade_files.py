@@ -8,6 +8,7 @@ from redislab.sheets.cli.options import Options
 from redislab.sheets.course import privacy
 from redislab.sheets.course.outputs import Outputs
 from redislab.sheets.grader import feedback, grades
+from redislab.sheets.grader.history import Changes, History
 from redislab.sheets.grader.results import Outcome
 from redislab.sheets.handout.moodle_zip import MoodleZip
 from redislab.sheets.own_sheet import OwnSheet
@@ -54,13 +55,20 @@ class GradeFiles:
         pages = (self._page(batch.sheet, each) for batch in batches for each in batch.students)
         privacy.require_ignored(filter(None, pages))
 
-    def write(self, outcomes: Sequence[Outcome]) -> None:
-        """Write all files, or none and raise ValueError if a page may not be replaced."""
+    def write(self, outcomes: Sequence[Outcome], history: History) -> list[Changes]:
+        """Write all files, and return which final grades they change.
+
+        Raises:
+            ValueError: A page may not be replaced. Nothing was written.
+        """
         first = outcomes[0]
         pages = [self._changed_pages(each) for each in outcomes]
+        outputs = self._for(*(outcome.batch.sheet for outcome in outcomes))
+        old_table = next(filter(outputs.is_own, self._grade_tables[:1]), None)
+        changes = [x for outcome in outcomes for x in history.record(outcome, old_table)]
         if self._feedback:
             privacy.make_private_folder(self._feedback)
-        self._write_tables(outcomes)
+        self._write_tables(outcomes, outputs)
         if self._options.gradebook and first.export:
             self._for(first.batch.sheet).write(self._options.gradebook, first.export.data)
             print_line(f"Gradebook to import: {self._options.gradebook}")
@@ -78,6 +86,7 @@ class GradeFiles:
             outputs.close()
         if self._feedback:
             print_line(f"Feedback pages: {self._feedback}")
+        return changes
 
     def _changed_pages(self, outcome: Outcome) -> dict[Path, bytes]:
         """Return the new content of pages, which is empty if a student's hand-in is gone.
@@ -120,16 +129,18 @@ class GradeFiles:
     def _page(self, sheet: str, student: Student) -> Path | None:
         return self._feedback and self._feedback / grades.page_name(sheet, student.id)
 
-    def _write_tables(self, outcomes: Sequence[Outcome]) -> None:
+    def _write_tables(self, outcomes: Sequence[Outcome], outputs: Outputs) -> None:
         rows, separator = [x for outcome in outcomes for x in outcome.grades], self.separator
+        late: dict[tuple[str, Student], str] = {}
+        for batch in (outcome.batch for outcome in outcomes):
+            late |= {(batch.sheet, student): text for student, text in batch.late.items()}
         tables = {
-            "Grades": grades.table(rows, separator=separator, plain=self._options.plain),
+            "Grades": grades.table(rows, late, separator=separator, plain=self._options.plain),
             "Results per question": grades.question_table(
                 grades.by_question(rows), separator=separator
             ),
             "Failed tests, for you only": grades.failed_tests_table(rows, separator=separator),
         }
-        outputs = self._for(*(outcome.batch.sheet for outcome in outcomes))
         for path, (label, table) in zip(self._grade_tables, tables.items(), strict=False):
             outputs.write(path, table.encode("utf-8-sig", "replace"))
             print_line(f"{label}: {path}")

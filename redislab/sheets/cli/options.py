@@ -4,7 +4,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from redislab.i18n import ENGLISH
-from redislab.sheets.runner.sandbox import Limits
 
 
 @dataclass(frozen=True)
@@ -28,10 +27,10 @@ class Options:
     plain: bool = False
     gradebook: Path | None = None
     gradebook_column: str | None = None
-    missing_zero: bool = False
+    missing_zero: bool | None = None
     replace_grades: bool = False
     feedback: Path | None = None
     moodle_zip: Path | None = None
     jobs: int = 1
-    seconds: float = Limits.cpu_seconds
+    seconds: float | None = None
     force: bool = False

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from redislab.sheets.cli.console import plural
+from redislab.sheets.grader.gradebook import Export
 from redislab.sheets.grader.grades import (
     NEEDS_REVIEW_MARKER,
     by_question,
@@ -10,6 +11,7 @@ from redislab.sheets.grader.grades import (
     notes_for_instructor,
     to_csv,
 )
+from redislab.sheets.grader.history import Changes
 from redislab.sheets.grader.marks import Grade
 from redislab.sheets.grader.results import Outcome
 from redislab.sheets.submissions.matching import full_name
@@ -42,9 +44,11 @@ def details(outcome: Outcome) -> Iterator[str]:
         yield f"not graded: {name}: {reason}"
 
 
-def summary(outcomes: Sequence[Outcome], overrides_file: str) -> Iterator[str]:
-    """Yield the closing lines: the counts, the remarks, and what the instructor must decide."""
-    items: list[str] = []
+def summary(
+    outcomes: Sequence[Outcome], overrides_file: str, changes: Sequence[Changes] = ()
+) -> Iterator[str]:
+    """Yield the closing lines: the counts, the remarks, the changes, and what is left to decide."""
+    items = [_with_details(each.heading, each.lines) for each in changes]
     remarks: list[str] = []
     rows: list[tuple[str, ...]] = []
     for outcome in outcomes:
@@ -64,7 +68,11 @@ def summary(outcomes: Sequence[Outcome], overrides_file: str) -> Iterator[str]:
     yield "Needs your attention:"
     yield from (f"  - {item}" for item in items)
     if rows:
-        yield f"Move or delete files, or put rows like these in {overrides_file}, and grade again."
+        sheet = outcomes[0].batch.sheet if len(outcomes) == 1 else "N"
+        yield (
+            f"Move files to their students' folders or to hand-ins/sheet-{sheet}/dropped, or put"
+            f" rows like these in {overrides_file}, and grade again."
+        )
         yield from (f"  {line}" for line in to_csv([COLUMNS, *rows]).splitlines())
 
 
@@ -78,19 +86,17 @@ def _counts(outcome: Outcome, label: str) -> Iterator[str]:
     if missing := [full_name(each.student) for each in outcome.grades if not each.has_points]:
         yield f"No hand-in, so no grade: {', '.join(missing)}."
         yield "  In the last run, --missing-zero gives 0 to those whose cell is empty."
+    if late := [full_name(x.student) for x in outcome.grades if x.student in outcome.batch.late]:
+        yield f"{plural(len(late), 'student')} handed in late: {', '.join(late)}."
+        yield "  Lateness costs no points, unless you subtract them with an override."
 
 
 def _items(outcome: Outcome, label: str) -> Iterator[str]:
     yield from outcome.batch.warnings
     for grade in outcome.grades:
         yield from grade.warnings
-    if outcome.export and outcome.export.kept:
-        lines, missing = [], {each.student for each in outcome.grades if each.is_missing}
-        for student, kept in outcome.export.kept.items():
-            ours = "no hand-in" if student in missing else f"earned {kept.points}"
-            lines.append(f"{full_name(student)} has {kept.cell}, but {ours}")
-        advice = ". --replace-grades replaces numbers" if outcome.export.is_replaceable else ""
-        yield _with_details(f"These cells of the gradebook stay{label}{advice}:", lines)
+    if outcome.export:
+        yield from _gradebook_items(outcome.export, outcome.grades)
     if waiting := [x for x in outcome.grades if len(_undecided(x)) < len(x.holds)]:
         yield (
             f"The answers in words of {plural(len(waiting), 'student')} have no points yet: enter"
@@ -102,6 +108,22 @@ def _items(outcome: Outcome, label: str) -> Iterator[str]:
     for name in outcome.batch.unmatched:
         if name in outcome.batch.strays:  # any other is among the reasons above
             yield f"{name} was not matched to a student."
+
+
+def _gradebook_items(export: Export, grades: Sequence[Grade]) -> Iterator[str]:
+    if export.replaced:
+        lines = []
+        for student, each in export.replaced.items():
+            lines.append(f"{full_name(student)} had {each.cell}, and now has {each.points}")
+        yield _with_details("--replace-grades replaces these cells of the gradebook:", lines)
+    if export.kept:
+        lines, missing = [], {each.student for each in grades if each.is_missing}
+        for student, each in export.kept.items():
+            ours = "no hand-in" if student in missing else f"earned {each.points}"
+            lines.append(f"{full_name(student)} has {each.cell}, but {ours}")
+        advice = ". --replace-grades replaces numbers" if export.is_replaceable else ""
+        yield _with_details(f"These cells of the gradebook stay{advice}:", lines)
+    yield from export.warnings
 
 
 def _remarks(outcome: Outcome, label: str) -> Iterator[str]:

@@ -1,8 +1,8 @@
 """Write the files of `redislab sheets`: privately, and never over work that can't be made again.
 
 A ledger in each folder has the checksum of every file that a command wrote there, and what the
-file was for. A command may replace only a file that still matches its own entry. The ledger beside
-the course key also has the editions that were handed out, and the encoding of the course's tables.
+file was for. A command may replace only a file that still matches its own entry. Up to version 3.0,
+the ledger beside the course key also had the settings that are now in `settings.py`.
 
 Rewriting the ledger for each file would take quadratic time. So a run appends a file's entry to a
 journal before it writes the file, and moves the journal into the ledger when it ends. An entry in
@@ -18,7 +18,6 @@ from pathlib import Path
 from typing import Any
 
 from redislab.sheets.course import privacy
-from redislab.sheets.course.course_key import key_file, key_fingerprint, load_key
 
 LEDGER_FILE = ".redislab-outputs.json"
 JOURNAL_FILE = ".redislab-outputs.log"
@@ -162,49 +161,16 @@ def blank_handouts(paths: Mapping[str, Path]) -> set[str]:
     }
 
 
-def handed_out_edition(key_option: str | None, sheet: str) -> int | None:
-    """Return the edition of a sheet that `make` last made for a class list with this key."""
-    edition = _recorded(key_option, "editions", sheet)
-    return edition if isinstance(edition, int) else None
-
-
-def record_edition(key_option: str | None, sheet: str, edition: int) -> None:
-    """Note in the ledger beside the key file which edition of a sheet the class got."""
-    _record(key_option, "editions", sheet, edition)
-
-
-def recorded_encoding(key_option: str | None) -> str | None:
-    """Return the encoding that was last named for the tables of the course with this key."""
-    match _recorded(key_option, "encodings", "tables"):
-        case {"name": str(name)}:
-            return name
-    return None
-
-
-def record_encoding(key_option: str | None, name: str) -> None:
-    """Note the tables' encoding in the ledger beside the key file."""
-    _record(key_option, "encodings", "tables", {"name": name})
-
-
-def _recorded(key_option: str | None, part: str, name: str) -> object:
-    if (file := key_file(key_option)) is None:
-        return None
-    entries = _read_ledger(file.resolve().parent)[part]
-    return entries.get(_course_entry(key_option, name)) if entries else None
-
-
-def _record(key_option: str | None, part: str, name: str, value: object) -> None:
-    if (file := key_file(key_option)) is not None:
-        folder = file.resolve().parent
-        ledger = _read_ledger(folder)
-        ledger[part][_course_entry(key_option, name)] = value
-        privacy.require_ignored([folder / LEDGER_FILE])
-        _write_ledger(folder, ledger)
-
-
-def _course_entry(key_option: str | None, name: str) -> str:
-    # By the key's content, so that the entry survives renaming the file.
-    return f"{name}/{key_fingerprint(load_key(key_option, may_create=False)[0])}"
+def settings_in_ledger(folder: Path, key_id: str) -> dict[str, dict[str, Any]]:
+    """Return the settings that a folder's ledger has for a key, by sheet or "" for the course."""
+    ledger, found = _read_ledger_file(folder), {}
+    for name, edition in ledger["editions"].items():
+        if name.endswith(f"/{key_id}"):
+            found[name.rpartition("/")[0]] = {"edition": edition}
+    match ledger["encodings"].get(f"tables/{key_id}"):
+        case {"name": str(encoding)}:
+            found[""] = {"encoding": encoding}
+    return found
 
 
 def _checksum(data: bytes) -> str:

@@ -23,16 +23,9 @@ from redislab.sheets.roster.platforms import Format, export_time_column, is_poin
 from redislab.sheets.roster.table import Row
 from redislab.sheets.seeds import without_float_suffix
 
-_GRADE_HEADINGS = heading_set(
-    "grade, bewertung, note, calificación, valutazione, nota, cijfer, оценка, 成绩, 評点"
+_NO = heading_set(
+    "no, nein, non, não, nee, nej, ne, nu, ez, hayır, нет, ні, όχι, لا, نہیں, 否, 아니오"  # noqa: RUF001
 )
-_MAX_GRADE_HEADINGS = heading_set(
-    "maximum grade, bestwertung, note maximale, calificación máxima, voto massimo, nota máxima,"
-    "maximumcijfer, максимальная оценка, 最高成绩, 最大評点"
-)
-_SCALE_HEADINGS = heading_set("scale, skala, barème, escala, scala")
-_EDITABLE_HEADINGS = heading_set("grade can be changed, bewertung kann geändert werden")
-_FREE_TEXT_HEADING = re.compile(r"feedback|comment|kommentar|online|enligne|enlinea")
 _NON_POINT_GRADE_TYPES = heading_set(
     "percentage, letter, feedback, prozent, prozentwert, note, pourcentage, lettre, porcentaje,"
     "letra, retroalimentación"
@@ -46,8 +39,8 @@ _PLACEHOLDER = re.compile(r"(?i)(?:needs grading|needs marking|in progress)\s*(?
 
 
 @dataclass(frozen=True)
-class Kept:
-    """An exported cell that stays, and the points, on the same scale, that would replace it."""
+class Mismatch:
+    """A value in an exported cell, and the student's points on the same scale."""
 
     cell: str
     points: str
@@ -55,12 +48,23 @@ class Kept:
 
 @dataclass(frozen=True)
 class Export:
-    """A CSV file to import, notes for the instructor, and the cells that differ but stay."""
+    """A gradebook to import.
+
+    Attributes:
+        data: The CSV file.
+        notes: What is in it, and how to import it.
+        warnings: Which grades won't arrive on the platform.
+        replaced: The grades that it replaces.
+        kept: The cells that differ, but stay.
+        is_replaceable: Whether `replace_grades` would change one of those.
+    """
 
     data: bytes
-    notes: tuple[str, ...]
-    kept: Mapping[Student, Kept]
-    is_replaceable: bool  # whether `replace_grades` would change one of them
+    notes: Sequence[str]
+    warnings: Sequence[str]
+    replaced: Mapping[Student, Mismatch]
+    kept: Mapping[Student, Mismatch]
+    is_replaceable: bool
 
 
 def export(
@@ -98,7 +102,8 @@ def export(
     }[roster.layout.format]
     data = write(draft).encode()
     old = [_grade_in(kept.cell) for each, kept in draft.kept.items() if each.id not in missing]
-    return Export(data, tuple(draft.notes), draft.kept, any(each is not None for each in old))
+    is_replaceable = any(each is not None for each in old)
+    return Export(data, draft.notes, draft.warnings, draft.replaced, draft.kept, is_replaceable)
 
 
 @dataclass
@@ -115,7 +120,9 @@ class _Draft:
 
     def __post_init__(self) -> None:
         self.layout, item = self.roster.layout, self.item
-        self.kept: dict[Student, Kept] = {}
+        self.kept: dict[Student, Mismatch] = {}
+        self.replaced: dict[Student, Mismatch] = {}
+        self.warnings: list[str] = []
         by_line = {row.line: row for row in self.layout.rows}
         self.rows = {each: by_line[each.row] for each in self.roster.students}
         self.column = _grade_column(self.layout, item, self.choice)
@@ -148,7 +155,7 @@ class _Draft:
                 f"The sheet has {self.possible:g} points and the gradebook's maximum is"
                 f" {maximum:g}, so the points are scaled: {self.possible:g} becomes {maximum:g}."
             )
-        cells, replaced = {}, []
+        cells = {}
         for student in self.rows:
             earned = self.points.get(student.id)
             if earned is None:
@@ -157,13 +164,12 @@ class _Draft:
             if _grade_in(old) == float(new):
                 continue
             if not self._may_replace(student, old):
-                self.kept[student] = Kept(old, new)
+                self.kept[student] = Mismatch(old, new)
                 continue
             cells[student] = new
             if _grade_in(old) is not None:
-                replaced.append(f"{student} ({old} -> {new})")
+                self.replaced[student] = Mismatch(old, new)
         self.notes.append(f"It changes {len(cells)} of {len(self.rows)} cells.")
-        self.note("The new points replace a different grade for", replaced)
         return cells
 
     def exported(self, student: Student) -> str:
@@ -172,10 +178,10 @@ class _Draft:
             return ""
         return self.rows[student].cell(self.column)
 
-    def note(self, text: str, students: Sequence[Student | str]) -> None:
-        """Add a note that lists students, if there are any."""
+    def warn(self, text: str, students: Sequence[Student]) -> None:
+        """Add a warning that lists students, if there are any."""
         if students:
-            self.notes.append(f"{text}: {', '.join(map(str, students))}.")
+            self.warnings.append(f"{text}: {', '.join(map(str, students))}.")
 
     def students_without(self, column: int) -> list[Student]:
         """Return the students whose cell in a column is blank."""
@@ -247,10 +253,12 @@ def _export_moodle_grades(draft: _Draft) -> str:
     # With this column, Moodle refuses to overwrite grades that changed after the export.
     exported = export_time_column(layout.headings, list(draft.rows.values()))
     columns = [*draft.identity_columns(), None]
-    grades, unmatched = draft.grades(), draft.students_without(key)
-    draft.note(f'Moodle cannot match students without "{layout.heading(key)}"', unmatched)
+    grades = draft.grades()
+    unmatched = [student for student in draft.students_without(key) if student in grades]
+    draft.warn(f'Moodle cannot match students without "{layout.heading(key)}"', unmatched)
     for student in unmatched:
-        grades.pop(student, None)
+        del grades[student]
+        draft.replaced.pop(student, None)
     target = "a new grade item" if draft.column is None else "its grade item"
     draft.notes += [
         _unknown_maximum_note(draft),
@@ -271,44 +279,32 @@ def _export_moodle_grades(draft: _Draft) -> str:
 
 def _export_moodle_worksheet(draft: _Draft) -> str:
     layout, first = draft.layout, draft.rows[draft.roster.students[0]]
-    assert draft.column is not None
-    # Moodle puts the maximum right after the grade, in any language.
-    beside = next(iter(layout.columns_with(_MAX_GRADE_HEADINGS)), draft.column + 1)
-    if normalize_heading(layout.heading(beside)) in _SCALE_HEADINGS:
-        raise ClassListError(
-            "this Moodle assignment is graded with a scale: set its grade type to Point, and"
-            " download the worksheet again"
-        )
-    maximum = _number(first.cell(beside))
+    at_maximum, graded = layout.worksheet_column("maximum"), layout.worksheet_column("graded")
+    maximum = None if at_maximum is None else _number(first.cell(at_maximum))
     if not maximum:
         draft.notes.append(_unknown_maximum_note(draft))
-    # Moodle needs "Last modified (grade)". Feedback follows it, and would be imported too.
-    dates = [at for at, each in enumerate(layout.headings) if each.endswith((")", "\uff09"))]
-    end = len(layout.headings)
-    if dates:
-        end = max(dates[-1], beside) + 1
-    columns: list[int | None] = []
-    for at in range(max(end, draft.column + 1)):
-        if at == draft.column:
-            columns.append(None)
-        elif not _FREE_TEXT_HEADING.search(normalize_heading(layout.heading(at))):
-            columns.append(at)
+    # The later columns have the online text and the feedback, which would be imported too.
+    editable = layout.worksheet_column("can_be_changed")
+    assert draft.column is not None
+    last = max(draft.column, at_maximum or 0, editable or 0)
+    times = filter(None, [layout.worksheet_column("submitted"), graded])
+    columns = [None if at == draft.column else at for at in sorted({*range(last + 1), *times})]
     grades = draft.grades(maximum)
     table = draft.table(columns, grades)
     # Moodle's importer tests the parsed number for truth, so no spelling of 0 gets through.
     zeros = [student for student, grade in grades.items() if float(grade) == 0]
-    draft.note("Recent versions of Moodle skip a grade of 0, so enter it by hand for", zeros)
-    for at in layout.columns_with(_EDITABLE_HEADINGS):
-        locked = []
-        for student in grades:
-            can_be_changed = normalize_heading(draft.rows[student].cell(at))
-            if can_be_changed in {"no", "nein"}:
-                locked.append(student)
-        draft.note("Moodle will skip grades that are locked or overridden", locked)
-    if not dates:
-        draft.notes.append(
+    draft.warn("Recent versions of Moodle skip a grade of 0, so enter it by hand for", zeros)
+    if editable is not None:
+        no = _word_for_no([row.cell(editable) for row in draft.rows.values()])
+        locked = [student for student in grades if draft.rows[student].cell(editable) == no]
+        says = f'"{layout.heading(editable)}" says "{no}" for'
+        draft.warn(f"Moodle skips grades that are locked or overridden, and {says}", locked)
+    if graded is None:
+        draft.warnings.append(
             'Moodle refuses a worksheet without "Last modified (grade)": download a complete one.'
         )
+    elif graded in columns:  # Moodle looks for its own text, which in Lithuanian has a line break
+        table[0][columns.index(graded)] = _escape_formula(layout.typed[graded].strip())
     draft.notes.append(
         "In Moodle, open the assignment that this worksheet came from, and choose Upload grading"
         " worksheet. Moodle skips the students whose grade or first feedback file is newer than the"
@@ -317,15 +313,23 @@ def _export_moodle_worksheet(draft: _Draft) -> str:
     return to_csv(table)
 
 
+def _word_for_no(cells: Sequence[str]) -> str | None:
+    """Return the "No" of a column with yes or no. In an unknown language, it is the rarer word."""
+    words = sorted(dict.fromkeys(cells), key=cells.count)
+    known = [word for word in words if normalize_heading(word) in _NO]
+    if known or len(words) == 2:
+        return (known or words)[0]
+    return None
+
+
 def _export_blackboard(draft: _Draft) -> str:
     stated = re.search(r"\[[^\]\d]*(\d[\d.,]*)[^\]]*\] ?(\|\d+)?$", draft.heading)
     maximum = _number(stated[1]) if stated else None
-    table = draft.table([*draft.identity_columns(), None], draft.grades(maximum))
+    grades = draft.grades(maximum)
+    table = draft.table([*draft.identity_columns(), None], grades)
     logins = draft.layout.columns_with(ALL_LOGIN_HEADINGS)
-    unmatched = draft.roster.students
-    if logins:
-        unmatched = draft.students_without(logins[0])
-    draft.note("Blackboard cannot match students without a username", unmatched)
+    unmatched = [x for x in grades if not logins or not draft.rows[x].cell(logins[0])]
+    draft.warn("Blackboard cannot match students without a username", unmatched)
     draft.notes.append("In Blackboard's gradebook, choose Upload, with the comma as delimiter.")
     if draft.column is None:
         draft.notes.append(
@@ -365,10 +369,12 @@ def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
     if layout.format is Format.CANVAS:
         reserved.update(range(layout.columns_with(heading_set("section"))[0] + 1))
     if layout.format is Format.MOODLE_WORKSHEET and not choice:
-        found = layout.columns_with(_GRADE_HEADINGS)[:1]
-        if not found:
-            raise ClassListError("cannot find the worksheet's Grade column: use --gradebook-column")
-        return found[0]
+        if (column := layout.worksheet_column("grade")) is None:
+            raise ClassListError(
+                "the worksheet has no grade with a maximum beside it. If the assignment is graded"
+                " with a scale, set its grade type to Point, and download the worksheet again"
+            )
+        return column
     by_name = not (choice or "").strip().isdecimal() and choice not in layout.headings
     target = _tokens(choice or item)
     found = []
@@ -427,7 +433,7 @@ def _grade_in(cell: str) -> float | None:
 
 def _number(cell: str) -> float | None:
     """Parse 12, 12.50, 12,50 or 1,000.00: the last mark is the decimal one."""
-    match = re.fullmatch(r"(-?\d[\d.,]{0,15}?)(?:[.,](\d+))?", cell)
+    match = re.fullmatch(r"(-?\d[\d.,]{0,15}?)(?:[.,\u06d4](\d+))?", cell)  # U+06D4 in Urdu
     return float(f"{re.sub('[.,]', '', match[1])}.{match[2] or 0}") if match else None
 
 

@@ -3,11 +3,12 @@
 import csv
 import io
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
 from redislab.sheets.grader.marks import Grade
+from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.file_names import safe_filename
 
 NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
@@ -16,11 +17,18 @@ NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
 type _Row = list[str | float | None]
 
 
-def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False) -> str:
+def table(
+    grades: Sequence[Grade],
+    late: Mapping[tuple[str, Student], str] | None = None,
+    *,
+    separator: str = ",",
+    plain: bool = False,
+) -> str:
     """Return the grades as CSV, with a row for each student and sheet.
 
     Args:
         grades: The grades, in row order.
+        late: What the platform says about each late hand-in, by sheet and student.
         separator: The cell separator. With a semicolon, numbers use a decimal comma, because
             spreadsheets that expect one also expect the other.
         plain: Write text unchanged, for a learning platform, and omit the provisional points of a
@@ -29,7 +37,10 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
     """
     count = max((len(grade.marks) for grade in grades), default=0)
     questions = [f"question {number}" for number in range(1, count + 1)]
-    rows: list[_Row] = [["student", "name", "sheet", "points", "of", *questions, "file", "notes"]]
+    # The number of questions varies, so scripts may count `file` and `notes` from the end.
+    rows: list[_Row] = [
+        ["student", "name", "sheet", "points", "of", *questions, "late", "file", "notes"]
+    ]
     for grade in grades:
         total = None
         points: _Row = [None] * count
@@ -37,11 +48,24 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
             total = grade.points
             points[: len(grade.marks)] = [mark.points for mark in grade.marks]
         student, name, notes = grade.student.id, grade.student.name, notes_for_instructor(grade)
+        lateness = (late or {}).get((grade.sheet, grade.student), "")
         if not plain:
-            student, name = as_text(student), as_text(name)
+            student, name, lateness = as_text(student), as_text(name), as_text(lateness)
             if as_text(notes).startswith("="):  # escaping costs the line breaks
                 notes = as_text(notes)
-        rows.append([student, name, grade.sheet, total, grade.possible, *points, grade.file, notes])
+        rows.append(
+            [
+                student,
+                name,
+                grade.sheet,
+                total,
+                grade.possible,
+                *points,
+                lateness,
+                grade.file,
+                notes,
+            ]
+        )
     return to_csv(rows, separator)
 
 
@@ -160,6 +184,11 @@ def as_text(cell: str) -> str:
     if re.match(r"[=+\-@]", text) or re.fullmatch(r"\d+[eE]\d+|[\d./-]+", text):
         return '="' + text.replace('"', '""') + '"'
     return text
+
+
+def from_text(cell: str) -> str:
+    """Undo the escaping of `as_text`."""
+    return cell[2:-1].replace('""', '"') if cell.startswith('="') else cell
 
 
 def page_name(sheet: str, student: str) -> str:

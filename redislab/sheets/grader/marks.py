@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 
 from redislab.i18n import ENGLISH, tr_noop, use_language
 from redislab.sheets.roster.classlist import Student
+from redislab.sheets.submissions.overrides import Override
 
 NEEDS_REVIEW = tr_noop("Needs review by the instructor: {note}")
 NOT_GRADED = tr_noop(
@@ -97,6 +98,7 @@ class Grade:
             hold's question settle it, and so does a total.
         override: A total set by the instructor, which replaces the sum of the marks.
         adjustment: The points that the instructor has added to the total, or subtracted.
+        overrides: The rows of the overrides that count.
         edition: The edition that was graded; None means the newest.
         language: The language of the marks and the feedback page.
         open_questions: The names of the questions whose points are not final.
@@ -117,6 +119,7 @@ class Grade:
     holds: tuple[Note, ...] = ()
     override: float | None = None
     adjustment: float = 0
+    overrides: tuple[Override, ...] = ()
     edition: int | None = None
     language: str = ENGLISH
     open_questions: tuple[str, ...] = ()

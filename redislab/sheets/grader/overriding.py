@@ -3,10 +3,14 @@
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import combinations
 
 from redislab.i18n import tr, tr_noop, use_language
 from redislab.sheets.grader.marks import Grade, Mark
+from redislab.sheets.submissions.file_names import DROPPED
 from redislab.sheets.submissions.overrides import Override, question_index
+
+DROP_ADVICE = f"Move those that don't count to the sheet's folder `{DROPPED}`"
 
 _FILE_NOTE = tr_noop("The instructor assigned a file to this student: {reason}")
 _TOTAL_NOTE = tr_noop("The instructor set the total to {points:g} (was {before:g}): {reason}")
@@ -27,7 +31,7 @@ def judge_row(
         named: The files that the row names, and those with the same answers.
         rewritten: The questions that the student has answered in several texts.
     """
-    if row.is_assignment:
+    if row.is_assignment or row.is_for_class:
         return True, ""
     earned, files = grade.points, ", ".join(grade.candidates)
     if row.question and grade.marks:
@@ -40,11 +44,33 @@ def judge_row(
             return True, ""
         return False, f"wasn't used: it is for one file, but the student has {files or 'none'}"
     if row.points is not None and len(grade.candidates) > 1:
-        return True, f"sets the points in place of {files}. Delete those that don't count"
+        return True, f"sets the points in place of {files}. {DROP_ADVICE}"
     if row.points is not None and row.points < earned:
         advice = "If it was written for that file, name the file in the row"
         return True, f"lowers the {earned:g} points of {files} to {row.points:g}. {advice}"
     return True, ""
+
+
+def reconcile(
+    rows: Sequence[Override], questions: Sequence[str]
+) -> tuple[list[Override], list[str]]:
+    """Return a student's rows without those that only repeat another, and their conflicts."""
+    targets = {x: question_index(x.question, questions) if x.question else None for x in rows}
+    has_total = any(row.points is not None and not row.question for row in rows)
+    repeats, conflicts = set(), []
+    for one, other in combinations((row for row in rows if not row.is_assignment), 2):
+        if targets[one] != targets[other] or (has_total and one.question):
+            continue
+        both = f"{one.label} and {other.label}"
+        is_alike = one.add == other.add or one.reason.casefold() == other.reason.casefold()
+        if one.add is None and other.add is None and one.points == other.points:
+            repeats.add(other)
+        elif one.add is None and other.add is None:
+            conflicts.append(f"{both} contradict each other: remove one")
+        elif one.path != other.path and is_alike:
+            advice = "remove one, or put both in one table if both count"
+            conflicts.append(f"{both} may be the same penalty or bonus: {advice}")
+    return [row for row in rows if row not in repeats], conflicts
 
 
 def set_points(grade: Grade, rows: Sequence[Override], questions: Mapping[str, int]) -> Grade:

@@ -10,7 +10,13 @@ from pathlib import Path
 from redislab.i18n import join_list, tr
 from redislab.sheets.grader.gradebook import Export
 from redislab.sheets.grader.marks import Grade, Note, without_questions
-from redislab.sheets.grader.overriding import add_points, judge_row, set_points
+from redislab.sheets.grader.overriding import (
+    DROP_ADVICE,
+    add_points,
+    judge_row,
+    reconcile,
+    set_points,
+)
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.overrides import Override, Overrides
@@ -86,10 +92,15 @@ def finalize_grades(
         if overrides is not None:
             texts = (rewritten or {}).get(normalize_id(student.id), ())
             grade, rows = _with_warnings(grade, overrides, batch, own, texts)
+        rows, lasting = reconcile(rows, [mark.question for mark in grade.marks] or [*questions])
+        lasting += [flag.text for flag in flags if flag.hold == "even if decided"]
+        if not set_points(grade, [x for x in rows if not x.is_for_class], questions).is_decided:
+            lasting += [hold.text for hold in grade.holds]  # a row for the class settles no flag
+        grade = replace(grade, overrides=tuple(rows))
         grade = _with_open_holds(set_points(grade, rows, questions), own)
-        for flag in flags:
-            if flag.hold == "even if decided":
-                grade = grade.held_for(flag.text)
+        for text in lasting:
+            if Note(text) not in grade.holds:
+                grade = grade.held_for(text)
         added = add_points(grade, rows, questions)
         has_hand_in = grade.marks or grade.held
         if has_hand_in or grade.override is not None or (missing_zero and added.points):
@@ -132,7 +143,7 @@ def _candidates(versions: list[Version], flags: Sequence[Flag]) -> tuple[str, ..
     """Return a student's files that may be the last: the damaged ones, and then the readable."""
     files: dict[object, str] = {}
     for flag in flags:
-        if flag.file and flag.hold == "if not full":
+        if flag.file and flag.hold in {"if not full", "always"}:
             files[flag.file] = flag.file
     for version in versions:
         if not version.replaced:
@@ -153,7 +164,9 @@ def _with_warnings(
     """Return the grade with the warnings about its student's rows, and the rows that count."""
     rows = []
     for row in overrides.rows_of(grade.student, grade.sheet):
-        named = set(batch.named.get(row.row, ()))
+        named = set(batch.named.get(row.label, ()))
+        if row.is_for_class and not (grade.marks and grade.edition in {None, batch.edition}):
+            continue  # they don't have the class's questions
         if row.file and not named:
             continue  # the batch has a warning
         for one, other in permutations(versions, 2):
@@ -163,7 +176,7 @@ def _with_warnings(
         if counts:
             rows.append(row)
         if warning:
-            grade = replace(grade, warnings=(*grade.warnings, overrides.about(row, warning)))
+            grade = replace(grade, warnings=(*grade.warnings, row.about(warning)))
     return grade, rows
 
 
@@ -221,7 +234,7 @@ def _with_open_holds(grade: Grade, versions: list[Version]) -> Grade:
     if disputed:
         files = ", ".join(f"{each.file} ({each.points:g})" for each in current)
         text = "their versions earn different points, and it is unknown which is the last"
-        holds.append(Note(f"{text}: {files}. Delete those that don't count"))
+        holds.append(Note(f"{text}: {files}. {DROP_ADVICE}"))
     if grade.is_decided:
         holds = []
     return replace(

@@ -10,7 +10,7 @@ written, and a workbook of the same name counts together with it.
 import hashlib
 import json
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
@@ -31,7 +31,14 @@ _NEEDED = ("points", "reason", "text id")
 _CELL_MAX = 30_000  # Excel takes 32,767 characters
 
 
-class _Given(NamedTuple):
+def file_name(sheet: str) -> str:
+    """Return the name of a sheet's table."""
+    return f"{sheet}-words.csv"
+
+
+class Given(NamedTuple):
+    """The points for a text, and the row that gives them."""
+
     points: float
     reason: str
     table: DecisionTable
@@ -41,6 +48,9 @@ class _Given(NamedTuple):
 class WordsTable:
     """The table of one sheet, in the files `paths`, of which there may be none yet.
 
+    Attributes:
+        given: The points, by text id.
+
     Raises:
         TableError: A file has bad rows.
     """
@@ -48,7 +58,7 @@ class WordsTable:
     def __init__(self, path: Path, encoding: str | None = None) -> None:
         self.path, self.paths = path, saved_copies(path)
         self._tables: list[DecisionTable] = []
-        self._given: dict[str, _Given] = {}
+        self.given: dict[str, Given] = {}
         for each in self.paths:
             table = DecisionTable(each, encoding, COLUMNS, needed=_NEEDED, key=["text id"])
             self._tables.append(table)
@@ -66,8 +76,8 @@ class WordsTable:
             return
         if not cells["text id"]:
             raise ValueError("its text id is missing, which says what the points are for")
-        new = _Given(parse_points(cells["points"]), cells["reason"], table, number)
-        old = self._given.setdefault(cells["text id"], new)
+        new = Given(parse_points(cells["points"]), cells["reason"], table, number)
+        old = self.given.setdefault(cells["text id"], new)
         if (old.points, old.reason) != (new.points, new.reason):
             where = f"row {old.row} of {old.table.path}"
             raise ValueError(f"{where} gives the same text other points, or another reason")
@@ -87,7 +97,7 @@ class WordsTable:
         """
         grade, marks, settled = version.grade, [], set()
         for mark in grade.marks:
-            given = self._given.get(_text_id(grade, mark))
+            given = self.given.get(_text_id(grade, mark))
             if given is None or not mark.in_words:
                 marks.append(mark)
                 continue
@@ -106,12 +116,9 @@ class WordsTable:
         """
         ours = _rows(versions)
         wanted = _rows(each for each in versions if not each.replaced)
-        target = None
+        target = self._target()
         for table in self._tables:
-            if table.rows and self.path.exists() and table.path.samefile(self.path):
-                target = table
-                continue
-            for cells in table.records.values():
+            for cells in table.records.values() if table is not target else ():
                 wanted.pop(cells["text id"], None)
         headings: Sequence[str] = COLUMNS
         rows: dict[int, Sequence[str]] = {1: COLUMNS}
@@ -130,6 +137,33 @@ class WordsTable:
         new = sorted(wanted.values(), key=lambda row: int(row["question"]))
         lines = [*rows.values(), *([row.get(name, "") for name in headings] for row in new)]
         return to_csv(lines, separator).encode("utf-8-sig")
+
+    def with_points(self, new: Mapping[str, Given], separator: str) -> bytes:
+        """Return the CSV file with another table's points for texts that have none here."""
+        headings: Sequence[str] = COLUMNS
+        rows: dict[object, Sequence[object]] = {1: COLUMNS}
+        places = {}
+        if target := self._target():
+            headings, separator = target.headings, target.separator
+            rows = {number: row.typed for number, row in target.rows.items()}
+            places = {cells["text id"]: number for number, cells in target.records.items()}
+        for text_id, given in new.items():
+            cells = given.table.records[given.row]
+            theirs = [
+                as_prose(cells[x]) if x == "answer" else as_text(cells.get(x, "")) for x in headings
+            ]
+            place = places.get(text_id, text_id)
+            row = [*rows.get(place, theirs)]
+            row += [""] * (len(headings) - len(row))
+            row[headings.index("points")] = given.points
+            row[headings.index("reason")] = as_text(given.reason) or row[headings.index("reason")]
+            rows[place] = row
+        return to_csv(rows.values(), separator).encode("utf-8-sig")
+
+    def _target(self) -> DecisionTable | None:
+        """Return the table in the CSV file, unless that is missing or empty."""
+        tables = [each for each in self._tables if each.rows and self.path.exists()]
+        return next((each for each in tables if each.path.samefile(self.path)), None)
 
 
 def rewritten_answers(

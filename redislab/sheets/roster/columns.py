@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import dropwhile
@@ -12,6 +13,7 @@ from redislab.sheets.roster.platforms import Format, detect
 from redislab.sheets.roster.rows import ID_KINDS, ValuePattern, is_label, kind_of, starts_with_label
 from redislab.sheets.roster.table import ClassListError, Row
 from redislab.sheets.roster.workbook import UNCALCULATED
+from redislab.sheets.roster.worksheet import ColumnName, find_columns, has_known_words, has_shape
 
 COLUMNS_SEARCHED_MAX = 50
 """The maximum number of columns whose values are searched for IDs."""
@@ -34,6 +36,7 @@ class Layout:
         names: The columns that make up a name, in order.
         identifiers: Every column that identifies a student.
         warnings: Notes for the instructor about these choices.
+        typed: The headings before they were cleaned.
     """
 
     titles: list[Row]
@@ -44,6 +47,7 @@ class Layout:
     names: list[int] = field(default_factory=list)
     identifiers: list[int] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
+    typed: tuple[str, ...] = ()
 
     @property
     def width(self) -> int:
@@ -62,6 +66,20 @@ class Layout:
     def columns_with(self, headings: frozenset[str]) -> list[int]:
         """Return the columns that have one of these headings."""
         return [at for at, each in enumerate(self.headings) if normalize_heading(each) in headings]
+
+    def worksheet_column(self, name: ColumnName) -> int | None:
+        """Return a column of Moodle's grading worksheet; None if it lacks it, or isn't one.
+
+        "submitted" and "graded" are the times of the last change. An assignment that isn't graded
+        in points has neither "maximum" nor "grade".
+        """
+        return self._worksheet_columns.get(name)
+
+    @cached_property
+    def _worksheet_columns(self) -> dict[ColumnName, int]:
+        if self.format is not Format.MOODLE_WORKSHEET:
+            return {}
+        return find_columns(self.headings, self.rows)
 
     def find(self, choice: str) -> int:
         """Return the column that the instructor chose by heading or by number."""
@@ -94,18 +112,26 @@ def detect_layout(rows: list[Row], id_column: str | None, name_column: str | Non
     chosen = [id_column or "", name_column or "", *(name_column or "").split(",")]
     top = [row.cells for row in rows[: known.TITLE_ROWS_MAX + 1]]
     at = known.heading_row(top, [each for each in chosen if not each.strip().isdecimal()])
-    if at is None:
+    if at != 0 and has_shape(rows[0].cells, rows[1:]):
+        layout = Layout([], rows[0].cells, rows[1:], ids=[0], typed=rows[0].typed)
+        with suppress(ClassListError):  # the same IDs as in any list without a known heading
+            layout.ids.insert(0, _unnamed_id_column(Layout([], (), rows)))
+    elif at is None:
         layout = _without_known_headings(rows, id_column)
     else:
-        layout = Layout(rows[:at], rows[at].cells, rows[at + 1 :])
+        layout = Layout(rows[:at], rows[at].cells, rows[at + 1 :], typed=rows[at].typed)
         if not layout.rows:
             raise ClassListError("it has headings but no students")
-    layout.format = detect(layout.headings, layout.rows)
+    table = layout.headings, layout.rows
+    is_worksheet = has_shape(*table) or has_known_words(*table)
+    layout.format = Format.MOODLE_WORKSHEET if is_worksheet else detect(*table)
     by_heading = _ids_by_heading(layout)
     if id_column:
         layout.ids = [layout.find(id_column)]
+    elif not layout.ids and layout.format is Format.MOODLE_WORKSHEET:
+        layout.ids = [*(by_heading or _other_worksheet_ids(layout)), 0]
     elif not layout.ids:
-        layout.ids = _default_ids(layout, by_heading)
+        layout.ids = by_heading or _ids_without_heading(layout)
     layout.names = _chosen_names(layout, name_column) if name_column else _default_names(layout)
     searched = range(min(layout.width, COLUMNS_SEARCHED_MAX))
     emails = [at for at in searched if _is_email_column(layout, at)]
@@ -125,12 +151,16 @@ def _ids_by_heading(layout: Layout) -> list[int]:
     return [at for at in filled if not _holds_row_numbers(layout, at)]
 
 
-def _default_ids(layout: Layout, by_heading: list[int]) -> list[int]:
-    """Choose the student ID columns when the instructor has not named one."""
-    if layout.format is Format.MOODLE_WORKSHEET:
-        return [*by_heading, 0]
-    if by_heading:
-        return by_heading
+def _other_worksheet_ids(layout: Layout) -> list[int]:
+    """Return the IDs that rank above the participants: those that version 3.0 made sheets with."""
+    with suppress(ClassListError):
+        if not has_known_words(layout.headings, layout.rows):
+            return _ids_without_heading(layout)
+    return []
+
+
+def _ids_without_heading(layout: Layout) -> list[int]:
+    """Choose the student ID columns when no ID heading has values below it."""
     counters = [at for at in layout.columns_with(known.NUMBER_HEADINGS) if layout.values(at)]
     names = [at for at in layout.columns_with(known.NAME_AS_ID_HEADINGS) if layout.values(at)][:1]
     has_blank_ids = any(id_rank(each) is not None for each in layout.headings) and not counters
@@ -257,6 +287,8 @@ def _default_names(layout: Layout) -> list[int]:
     whole, first, last = map(
         first_of, (known.NAME_HEADINGS, known.FIRST_NAME_HEADINGS, known.LAST_NAME_HEADINGS)
     )
+    if not whole and (layout.worksheet_column("status") or 0) > 1:  # it isn't anonymous
+        return first + last or [1]
     if not whole or not (first or last):
         return whole or first + last
     if first and last:

@@ -13,10 +13,6 @@ from redislab.sheets.roster.headings import (
 )
 from redislab.sheets.roster.table import Row
 
-_PARTICIPANT_WORDS = heading_set(
-    "participant, participante, partecipante, teilnehmer/in, teilnehmer, deelnemer, deltagare,"
-    "deltaker, uczestnik, osallistuja, partaidea, участник, 参加者, 参与者, 참여자"
-)
 _MOODLE_ONLY_HEADINGS = heading_set("course total (real), last downloaded from this course")
 _INSTITUTION_HEADINGS = heading_set(
     "institution, institución, istituzione, instituição, instituut, 机构"
@@ -39,19 +35,13 @@ class Format(Enum):
 
 
 def detect(headings: Sequence[str], rows: Sequence[Row]) -> Format:
-    """Detect the format of a list from its headings and rows."""
+    """Detect the format of a list that isn't Moodle's worksheet, which `worksheet.py` knows."""
     plain = [normalize_heading(each) for each in headings]
     if not plain or not rows:
         return Format.PLAIN
     starts = plain[:2] == ["student", "id"] or plain[:3] == ["lastname", "firstname", "id"]
     if starts and "section" in plain:
         return Format.CANVAS
-    match = _match_word_and_number(rows[0].cell(0))
-    if match and (
-        normalize_heading(match[1]) in _PARTICIPANT_WORDS
-        or {"maximumgrade", "lastmodifiedgrade"} & {*plain}
-    ):
-        return Format.MOODLE_WORKSHEET
     if any(re.search(r"\[Total Pts:|[\] ]\|\d+$", each) for each in headings) or (
         "username" in plain and {"lastaccess", "availability"} & {*plain}
     ):
@@ -72,8 +62,8 @@ def detect(headings: Sequence[str], rows: Sequence[Row]) -> Format:
 
 def participant_number(identifier: str) -> str:
     """The number in a Moodle worksheet's "Participant 501", which is also in folder names."""
-    match = _match_word_and_number(identifier)
-    return match[2] if match else ""
+    match = re.fullmatch(r"\D+(\d+)", identifier)
+    return match[1] if match else ""
 
 
 def export_time_column(headings: Sequence[str], rows: Sequence[Row]) -> int | None:
@@ -116,7 +106,3 @@ def added_by_platform(row: Row, headings: Sequence[str]) -> str:
             if named or ("sisuserid" in cells and len(cells.get("sisloginid", "")) == 40):
                 return "Canvas's Test Student"
     return ""
-
-
-def _match_word_and_number(identifier: str) -> re.Match[str] | None:
-    return re.fullmatch(r"(\D+)(\d+)", identifier)

@@ -6,6 +6,7 @@ temporary folder.
 
 import hashlib
 import os
+import re
 import shutil
 import struct
 import tempfile
@@ -55,6 +56,7 @@ DOWNLOAD_MAX = Quota(20_000, 2_000)
 UPLOAD_MAX = Quota(1_000, 200)
 """The quota for one student's zip file, including the zip files inside it."""
 
+_ATTEMPTS_FILE = re.compile(rb"_\d{4}(?:-\d\d){5}_")
 _UNSUPPORTED_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".tgz", ".bz2", ".xz")
 # What operating systems, tools and `redislab sheets` leave in a folder, and nobody hands in.
 _LITTER = (
@@ -82,13 +84,14 @@ class File:
         work: The sheet that the file contains, or None.
         reason: Why the file has no sheet.
         lost: Whether the file may contain a sheet that could not be read.
+        lists_files: Whether it names an attempt's files, as a receipt of Blackboard does.
         solutions: Whether the file is the instructor's edition of a sheet.
         digest: The checksum of its content, or "" if it wasn't read.
         copy: That checksum, if it was only copied, as a PDF is.
         source: The name of the folder or zip file that `parts` start in.
-        shared: The folders around all files of that download, which name no sender.
+        shared: A field of the `.about` files that nothing depends on.
         encoding: The `--encoding` that it needed.
-        uploaded: When it was uploaded, if Moodle's worksheet says so.
+        uploaded: The latest of Moodle's uploads that it can be, which may not be its own time.
         packed: The time in the zip file that it was downloaded in, on the platform's clock.
         stored: Its path from `hand-ins` on, or "" if it isn't there yet.
         filed_under: The first word of the folder that `grade` put it in, or None if it didn't.
@@ -101,6 +104,7 @@ class File:
     work: Submission | None = None
     reason: str = ""
     lost: bool = False
+    lists_files: bool = False
     solutions: bool = False
     digest: str = ""
     copy: str = ""
@@ -195,15 +199,14 @@ def collect(
                 found = [replace(other, copy=found[0].digest)]
             around = source.resolve().parent.name
     found = sorted((x for x in found if not is_litter(x.parts[-1])), key=lambda x: x.origin)
-    shared = set.intersection(*({*x.parts[:-1]} for x in found)) if len(found) > 1 else ()
-    return [replace(each, source=around, shared=tuple(sorted(shared))) for each in found]
+    return [replace(each, source=around) for each in found]
 
 
 def read_file(
     path: Path, parts: PathParts, encoding: str | None, parsed: Parsed | None = None
 ) -> File:
     """Read a file that isn't a zip file. The arguments are as for `collect`."""
-    digest = ""
+    digest, data = "", b""
     try:
         with path.open("rb") as opened:
             data = opened.read(BYTES_MAX)
@@ -222,7 +225,8 @@ def read_file(
         if work.encoding_note:
             return replace(file, encoding=encoding)
         return file if parsed is None else parsed.setdefault(digest, file)
-    return File(parts, reason=reason, lost=".ipynb" in parts[-1].lower(), digest=digest)
+    lost, lists_files = ".ipynb" in parts[-1].lower(), bool(_ATTEMPTS_FILE.search(data))
+    return File(parts, reason=reason, lost=lost, lists_files=lists_files, digest=digest)
 
 
 class _OverQuotaError(Exception):
@@ -327,8 +331,8 @@ class _Reader:
             with zipfile.ZipFile(path) as archive:
                 found = self._read_members(archive, parts, depth, own, None if is_download else own)
                 if is_download and found:
-                    last = max(each.date_time for each in archive.infolist())
-                    found = [replace(x, packed="-".join(f"{n:02}" for n in last)) for x in found]
+                    packed = _time_of(archive)
+                    found = [replace(x, packed=packed) for x in found]
         except _OverQuotaError as error:
             if budget is not None:
                 raise
@@ -393,6 +397,12 @@ def _split(name: str) -> PathParts:
     text = unicodedata.normalize("NFC", name).replace("\\", "/")
     text = "".join("?" if unicodedata.category(each) == "Cc" else each for each in text)
     return tuple(part for part in text.split("/") if part not in {"", ".", ".."}) or ("?",)
+
+
+def _time_of(archive: zipfile.ZipFile) -> str:
+    """Return the time of the newest file. A folder's is when it was unpacked, and 1980 is none."""
+    last = max((each.date_time for each in archive.infolist() if not each.is_dir()), default=None)
+    return "-".join(f"{each:02}" for each in last) if last and last[0] > 1980 else ""
 
 
 def _raw_name(member: zipfile.ZipInfo) -> bytes:

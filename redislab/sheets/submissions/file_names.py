@@ -8,6 +8,7 @@ import zlib
 from redislab.sheets.roster.classlist import Student
 
 UNASSIGNED = "unassigned"
+DROPPED = "dropped"
 _BYTES_MAX = 48  # of an ID, a name or a file's stem, which keeps a path within Windows's 260
 
 
@@ -28,7 +29,7 @@ def safe_name(text: str) -> str:
 def folder_id(student: Student) -> str:
     """Return the first word of a student's folder. Two IDs never differ only in case."""
     word = safe_filename(student.id)
-    if safe_name(word) != word or word.casefold() == UNASSIGNED:
+    if safe_name(word) != word or word.casefold() in {UNASSIGNED, DROPPED}:
         return f"{safe_name(word)}-{zlib.crc32(student.id.encode()):08x}"
     return word
 

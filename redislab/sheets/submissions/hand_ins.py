@@ -3,9 +3,12 @@
     hand-ins/sheet-3/4711 Ada Lund/work-a1b2c3.ipynb               a file, with its checksum
     hand-ins/sheet-3/4711 Ada Lund/work-a1b2c3.ipynb.9f8e7d.about  how it came, as JSON
     hand-ins/sheet-3/unassigned/...
+    hand-ins/sheet-3/dropped/...                                   what doesn't count
+    hand-ins/settings/...                                          see `course/settings.py`
 
 A name depends only on the file, so two copies of the folder merge without a loss. A file has an
-`.about` for each way in which it came, and one that couldn't be copied has nothing else.
+`.about` for each way in which it came, and one that couldn't be copied has nothing else. An
+`.about` need not move with its file.
 """
 
 import hashlib
@@ -21,15 +24,14 @@ from pathlib import Path, PurePosixPath
 from typing import Any
 
 from redislab.sheets.catalog import SHEETS
-from redislab.sheets.course import privacy
+from redislab.sheets.course import privacy, settings
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.archives import File, Parsed, collect, read_file
-from redislab.sheets.submissions.file_names import UNASSIGNED, folder_name, safe_name
+from redislab.sheets.submissions.file_names import DROPPED, UNASSIGNED, folder_name, safe_name
 from redislab.sheets.submissions.matching import with_known_sheet
 from redislab.sheets.submissions.submission import EXTENSIONS, Submission
 from redislab.sheets.submissions.uploaders import uploader_in
 
-FOLDER = "hand-ins"
 FORMAT_VERSION = 1
 """The format version of an `.about` file."""
 _ORIGIN = ("parts", "source", "shared", "encoding", "uploaded", "packed", "filed_under", "copy")
@@ -40,14 +42,14 @@ class HandIns:
     """The hand-ins of the course whose key is in the folder `home`.
 
     Attributes:
-        root: The folder `hand-ins`.
+        root: The folder `hand-ins`, which a copy may have given another `name`.
         cache: The folder for cached marks.
         parsed: The notebooks that this run has parsed.
     """
 
-    def __init__(self, home: Path) -> None:
-        self._home = home
-        self.root = home / FOLDER
+    def __init__(self, home: Path, name: str = settings.HAND_INS) -> None:
+        self.home = home
+        self.root = home / name
         self.cache = self.root / ".cache"
         self.parsed: Parsed = {}
 
@@ -78,8 +80,9 @@ class HandIns:
 
     def misplaced(self, ignore: Sequence[Path]) -> Iterator[tuple[Path, str]]:
         """Yield each file that was put outside its sheet's folder, with that folder's name."""
-        sheets, filed = {*SHEETS}, []
+        sheets, filed = {*SHEETS}, [self.root / settings.FOLDER]
         for sheet, folder in self.folders().items():
+            filed += folder.glob(DROPPED, case_sensitive=False)
             for path, origin in ({} if folder in ignore else self.origins(sheet)).items():
                 if origin.filed_for == sheet:  # that sheet's report has it, so it isn't parsed
                     sheets.add(sheet)
@@ -91,6 +94,8 @@ class HandIns:
 
     def read(self, sheet: str) -> list[File]:
         """Return a sheet's files, each once for every way in which it came.
+
+        A file that has come again since it was dropped has the path of the dropped one.
 
         Raises:
             ValueError: An `.about` file is damaged, or from a later release.
@@ -113,20 +118,40 @@ class HandIns:
             else:
                 left_behind[subject.name].append(origin)
         for path, file in found.items():
-            origins = beside[path] or left_behind[path.name] or [file]
-            files += self._with_origins(path, file, origins)
-        return files
+            origins, others = beside[path], left_behind[path.name]
+            if origins and not is_dropped(replace(file, stored=self._name(path))):
+                # Another student's deleted file may have had the same name.
+                others = [x for x in others if x.filed_under in {y.filed_under for y in origins}]
+            files += self._with_origins(path, file, [*origins, *others] or [file])
+        return _with_dropped_twins(files)
 
     def _with_origins(self, path: Path, file: File, origins: list[File]) -> Iterator[File]:
         encodings = [(each.arrival, each.encoding) for each in origins if each.encoding]
         if encodings:
             file = read_file(path, file.parts, max(encodings)[1])
         for origin in origins:
-            fields = {name: getattr(origin, name) for name in _ORIGIN}
+            fields = {name: getattr(origin, name) for name in (*_ORIGIN, "arrival")}
             yield replace(file, stored=self._name(path), **fields)
 
     def _name(self, path: Path) -> str:
-        return path.relative_to(self._home).as_posix()
+        return f"{settings.HAND_INS}/{path.relative_to(self.root).as_posix()}"
+
+    def path_of(self, file: File) -> Path:
+        """Return the path that a stored file has, or that another course's file would have here."""
+        return self.root / file.stored.partition("/")[2]
+
+    def make_folders(self, sheet: str) -> None:
+        """Create a sheet's folder and its `dropped`, without which `mv` would rename a file."""
+        privacy.make_private_folder(folder := self.root / f"sheet-{sheet}")
+        if not any(folder.glob(DROPPED, case_sensitive=False)):
+            (folder / DROPPED).mkdir(mode=0o700)
+
+    def copy_origins(self, sheet: str, other: HandIns) -> None:
+        """Copy the `.about` files of another course that this one has nowhere."""
+        names = {path.name for path in self.origins(sheet)}
+        for path in other.origins(sheet):
+            if path.name not in names:
+                _write_once(self.root / path.relative_to(other.root), path.read_bytes())
 
     def add(
         self,
@@ -144,21 +169,23 @@ class HandIns:
             copies: The folder with their contents, each named by its checksum.
         """
         folder, now = self.root / f"sheet-{sheet}", datetime.now(UTC).isoformat(" ")
-        privacy.make_private_folder(folder)
-        by_content = {}
+        self.make_folders(sheet)
+        by_content, dropped = {}, [*filter(is_dropped, stored)]
         for file in stored:
-            if not file.stored.endswith(".about") and (path := self._home / file.stored).is_file():
+            if not file.stored.endswith(".about") and (path := self.path_of(file)).is_file():
                 by_content[path.parent, _content(file)] = path
         for file, student in new:
             about = {name: getattr(file, name) for name in _ORIGIN} | {"filed_for": sheet}
-            path = self._home / file.stored
+            path = self.path_of(file)
             if not file.stored:
                 place = folder / (folder_name(student) if student else UNASSIGNED)
                 copy = copies / (file.digest or file.copy)
                 path = place / _stored_name(file, is_read=copy.is_file())
                 about["filed_under"] = place.name.partition(" ")[0]
                 if copy.is_file():
-                    path = by_content.setdefault((place, _content(file)), path)
+                    filed = replace(file, stored=self._name(path), filed_under=about["filed_under"])
+                    twins = (self.path_of(x) for x in dropped if is_same_hand_in(x, filed))
+                    path = next(twins, by_content.setdefault((place, _content(file)), path))
                     _write_once(path, copy.read_bytes())
                 else:
                     about |= {name: getattr(file, name) for name in _UNREAD}
@@ -181,10 +208,55 @@ def without_known(given: Sequence[File], stored: Sequence[File]) -> list[File]:
         fact = file.packed or file.uploaded, file.encoding
         if not known:
             new.append(file)
-        elif file.work and any(fact) and fact not in facts:
+        elif (file.digest or file.copy) and any(fact) and fact not in facts:
             news = {name: getattr(file, name) for name in ("uploaded", "packed", "encoding")}
             new.append(replace(known[0], arrival="", **news))
     return new
+
+
+def place_of(file: File) -> str:
+    """Return the first word of a stored file's folder, which says whom the file counts for."""
+    return file.folder.partition(" ")[0].casefold()
+
+
+def is_dropped(file: File) -> bool:
+    """Return whether a stored file doesn't count."""
+    return file.folder.casefold() == DROPPED
+
+
+def is_same_hand_in(one: File, other: File) -> bool:
+    """Return whether two stored files are the same work from the same sender, wherever they are.
+
+    A classmate's copy is another hand-in. A file that the instructor has edited keeps its name.
+    """
+    if one.filed_under is None or other.filed_under is None:
+        return False
+    is_same_way = (one.parts, one.source) == (other.parts, other.source)
+    is_same_sender = is_same_way or one.filed_under == other.filed_under
+    return is_same_sender and (_content(one) == _content(other) or _is_namesake(one, other))
+
+
+def unclear_drops(files: Sequence[File]) -> dict[str, str]:
+    """Return a dropped file that is the same as each other file, but has no known sender."""
+    unknown = {x.digest: x.stored for x in files if is_dropped(x) and x.filed_under is None}
+    return {x.stored: unknown[x.digest] for x in files if x.digest and x.digest in unknown}
+
+
+def _with_dropped_twins(files: list[File]) -> list[File]:
+    for dropped in [*filter(is_dropped, files)]:
+        twins = [x for x in files if not is_dropped(x) and is_same_hand_in(x, dropped)]
+        if dropped.filed_under is None:  # its `.about` is beside the file that has come again
+            twins = [x for x in files if x.filed_under is not None and _is_namesake(x, dropped)]
+            if len({x.filed_under for x in twins}) != 1:
+                continue
+            files = [x for x in files if x is not dropped]
+        paths = {x.stored for x in twins}
+        files = [replace(x, stored=dropped.stored) if x.stored in paths else x for x in files]
+    return files
+
+
+def _is_namesake(one: File, other: File) -> bool:
+    return one.stored.rpartition("/")[2] == other.stored.rpartition("/")[2]
 
 
 def _identity(file: File) -> object:
@@ -192,7 +264,8 @@ def _identity(file: File) -> object:
 
 
 def _content(file: File) -> object:
-    return file.digest or (file.copy, file.reason)
+    # Only its name tells one file that wasn't copied from another.
+    return file.digest or file.copy or (file.reason, file.parts[-1])
 
 
 def _stored_name(file: File, *, is_read: bool) -> str:

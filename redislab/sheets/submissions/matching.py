@@ -3,12 +3,11 @@
 A file's sender is the student whose folder it is in, or else the uploader that its path names
 (`uploaders.py`). Its owner is the student for whom the sheet was generated, according to the seed
 or ID in the notebook. The sender gets the grade; the owner gets it only if there is no sender.
-Nothing depends on file times, file order, or the run that a file came in.
+A grade is final only if it is for the last thing that the sender handed in (`attempts.py`).
 """
 
-import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from redislab.i18n import tr_noop
@@ -18,27 +17,29 @@ from redislab.sheets.own_sheet import OwnSheet
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, accepted_seeds, normalize_id, seed_of
 from redislab.sheets.submissions.archives import File
+from redislab.sheets.submissions.attempts import (
+    is_among,
+    is_replaced,
+    later_attempt,
+    with_downloads,
+)
 from redislab.sheets.submissions.file_names import UNASSIGNED, folder_id, safe_filename
 from redislab.sheets.submissions.overrides import NO_STUDENT, Overrides
 from redislab.sheets.submissions.records import Flag, Hold, SubmissionBatch, Task
 from redislab.sheets.submissions.submission import Submission
-from redislab.sheets.submissions.upload_times import corrected_times
 from redislab.sheets.submissions.uploaders import (
     Attempt,
     Directory,
     Evidence,
     Sender,
     has_name,
-    is_replaced,
+    is_receipt,
     is_same_person,
     may_be_renamed,
 )
 
 VERSIONS_MAX = 10
 """The maximum number of versions of one sheet that are graded for a student."""
-
-_LONG_ID_DIGITS = 6  # a shorter number in a file name can be anything
-_COMMON_WORD_STUDENTS = 3  # a word in the paths of so many is a course or a group, not a person
 
 
 def match_files(
@@ -52,6 +53,7 @@ def match_files(
     class_edition: int | None = None,
     overrides: Overrides | None = None,
     own: OwnSheet | None = None,
+    dropped: Sequence[File] = (),
 ) -> SubmissionBatch:
     """Match the files that were handed in for a sheet to students.
 
@@ -65,13 +67,15 @@ def match_files(
         class_edition: The edition that was handed out, if that is on record.
         overrides: The instructor's overrides, which may assign files to students.
         own: The instructor's own sheet, if `sheet` is that.
+        dropped: The files that the instructor has dropped.
 
     Raises:
         ValueError: There is no such edition, or an override does not name exactly one file.
     """
     name = own.name if own else ""
     directory = Directory(students, platform, name)
-    senders = directory.senders([x.parts for x in files], [x.source for x in files])
+    senders = _senders(files, directory)
+    dropped_sheets = _senders([file for file in dropped if file.work], directory)
     is_listed = bool(students)
     if not is_listed:
         students = _named_in(files)
@@ -80,12 +84,17 @@ def match_files(
     batch.files = {file.name: file for file in files}
     assigned = overrides.assignments(files, batch) if overrides else {}
     matcher = _Matcher(batch, key, directory, edition)
-    matcher.add(zip(files, _with_upload_times(files, senders), strict=True), assigned)
-    matcher.finish(edition or class_edition)
+    matcher.add(zip(files, senders, strict=True), assigned)
+    matcher.finish(edition or class_edition, [each.attempt for each in dropped_sheets])
     if not is_listed:
         named = {x.student for x in batch.tasks} | {x.student for x in batch.flags}
         batch.students = sorted(named, key=lambda each: normalize_id(each.id))
     return batch
+
+
+def _senders(files: Sequence[File], directory: Directory) -> list[Sender]:
+    senders = directory.senders([x.parts for x in files], [x.source for x in files])
+    return with_downloads(files, senders)
 
 
 def _named_in(files: Sequence[File]) -> list[Student]:
@@ -94,20 +103,6 @@ def _named_in(files: Sequence[File]) -> list[Student]:
     folders = {file.folder.partition(" ")[0] for file in files if file.filed_under is not None}
     folders -= {"", UNASSIGNED, *(folder_id(Student(each)) for each in ids)}
     return list({normalize_id(each): Student(each) for each in [*sorted(folders), *ids]}.values())
-
-
-def _with_upload_times(files: Sequence[File], senders: Sequence[Sender]) -> list[Sender]:
-    """Order Moodle's uploads. A file that was there at an earlier time too wasn't uploaded anew."""
-    times = defaultdict(set)
-    for file, sender, uploaded in zip(files, senders, corrected_times(files), strict=True):
-        if uploaded:
-            times[sender.account, file.version].add(int(re.sub(r"\D", "", uploaded)))
-    found = list(senders)
-    for at, (file, sender) in enumerate(zip(files, senders, strict=True)):
-        if seen := times[sender.account, file.version]:
-            number = 2 * max(seen) + (len(seen) == 1)
-            found[at] = replace(sender, attempt=Attempt((sender.account,), number))
-    return found
 
 
 def full_name(student: Student) -> str:
@@ -203,9 +198,20 @@ def _without_repeats(uploads: Iterable[_Upload]) -> list[_Upload]:
         # Only its name tells one file that wasn't read from another.
         kept = groups[file.digest or (file.reason, file.parts[-1]), who]
         if not kept or (sender.account and not any(each.assigned for each in kept.values())):
-            kept.setdefault((sender.account, sender.attempt and sender.attempt.series), upload)
+            kept.setdefault((sender.account, sender.attempt and sender.attempt.name), upload)
     found = [upload for kept in groups.values() for upload in kept.values()]
     return sorted(found, key=lambda each: (each.file.parts, each.file.version))
+
+
+def _without_receipts(uploads: Sequence[_Upload]) -> Iterator[_Upload]:
+    """Leave out Blackboard's receipts, unless one is all that its attempt ever had."""
+    receipts = {x.file.key for x in uploads if not x.file.work and is_receipt(x.file.parts)}
+    with_files = {each.sender.attempt for each in uploads if each.file.key not in receipts}
+    for upload in uploads:
+        if upload.file.key not in receipts:
+            yield upload
+        elif not upload.file.lists_files and upload.sender.attempt not in with_files:
+            yield replace(upload, file=replace(upload.file, reason="its attempt has no file"))
 
 
 class _Matcher:
@@ -218,6 +224,7 @@ class _Matcher:
         self.students = batch.students
         self.folders = {folder_id(each).casefold(): each for each in self.students}
         self.uploads: list[_Upload] = []
+        self.all_uploads: list[_Upload] = []  # also those without this sheet
         self.unverified: set[str] = set()
         self.attempts: dict[str, list[Attempt | None]] = {}  # each account's readable sheets
         self.seeds: dict[str, dict[str, Student]] = {}
@@ -225,18 +232,17 @@ class _Matcher:
     def add(self, files: Iterable[tuple[File, Sender]], assigned: dict[object, str]) -> None:
         """Record all files, given those that the overrides assign."""
         uploads = [self._upload(file, sender) for file, sender in files]
-        new = [each for each in uploads if not each.file.stored]
-        self.batch.error = self._class_wide_error(new or uploads, assigned)
-        for upload in new:
-            if upload.student and not self._doubt(upload):
+        self.batch.error = self._class_wide_error(uploads, assigned)
+        for upload in uploads:
+            if not upload.file.stored and upload.student and not self._doubt(upload):
                 self.batch.filing[upload.file.key] = upload.student
         placed = []
-        for upload in uploads:
+        for upload in _without_receipts(uploads):
             if upload.file.key in assigned:
                 placed.append(self._as_assigned(upload, assigned[upload.file.key]))
             else:
                 placed.append(self._as_filed(upload))
-        uploads = _without_repeats(filter(None, placed))
+        uploads = self.all_uploads = _without_repeats(filter(None, placed))
         for upload in uploads:
             if upload.file.work and upload.sender.account:
                 self.attempts.setdefault(upload.sender.account, []).append(upload.sender.attempt)
@@ -335,9 +341,6 @@ class _Matcher:
         if len(sender.students) != 1 and (file.lost or sender.account not in self.attempts):
             self.batch.unmatched.append(file.name)
 
-    def _own_parts(self, file: File) -> list[str]:
-        return self.directory.plain([x for x in file.parts if x not in file.shared])
-
     def _skip(
         self, file: File, students: Sequence[Student], reason: str, hold: Hold = "if missing"
     ) -> None:
@@ -347,8 +350,9 @@ class _Matcher:
         quiet = hold == "if missing"
         self.batch.flags += [Flag(each, text, hold, quiet, file.name) for each in students]
 
-    def finish(self, class_edition: int | None) -> None:
-        """Match the recorded uploads to students."""
+    def finish(self, class_edition: int | None, dropped: Collection[Attempt | None]) -> None:
+        """Match the recorded uploads to students, given the attempts whose sheet was dropped."""
+        self.all_uploads = [x for x in self.all_uploads if not is_among(x.sender.attempt, dropped)]
         by_student = self._by_student(self.uploads)
         self.batch.entry.questions(self.edition)
         stated = Counter(
@@ -358,9 +362,8 @@ class _Matcher:
             if edition
         )
         self.batch.edition = class_edition or _usual_edition(stated, self.batch.entry.edition)
-        self._flag_unknown_names(by_student)
         for student, own in by_student.items():
-            self._flag_partial_names(student, own, by_student.keys())
+            self._list_unnamed_versions(student, own)
             self._add_tasks(student, self._from_one_account(student, own))
         if self.unverified:
             self.batch.warnings.append(
@@ -371,12 +374,17 @@ class _Matcher:
         self.batch.strays = {x: y for x, y in sorted(self.batch.strays.items()) if x not in graded}
         self.batch.unmatched = sorted(set(self.batch.unmatched))
 
-    def _class_wide_error(self, given: list[_Upload], assigned: Collection[object]) -> str:
-        """Explain why these files would give the whole class wrong grades, if they would."""
+    def _class_wide_error(self, every: list[_Upload], assigned: Collection[object]) -> str:
+        """Explain why the new files would give the whole class wrong grades, if they would."""
         sheet = self.batch.sheet
+        given = [each for each in every if not each.file.stored] or every
         given = [x for x in given if x.file.work and not x.file.is_placed]
         uploads = [each for each in given if each.work.sheet == sheet]
-        if given and not uploads:
+        # All that is new in a later download may be a few students' wrong sheets.
+        senders = {each.sender.account for each in given}
+        known = {x.sender.account for x in every if x.file.work and x.file.work.sheet == sheet}
+        is_few = "" not in senders and 2 * len(senders) <= len(known - {""}) + 1
+        if given and not uploads and not is_few:
             found = ", ".join(sorted({each.work.sheet for each in given}))
             return f"no notebook is sheet {sheet}; the hand-ins have sheet {found}"
         checked = [
@@ -423,8 +431,6 @@ class _Matcher:
     def _doubt(self, upload: _Upload) -> str:
         """Return why a file, taken alone, doesn't count for its `student`, or ""."""
         sender, work = upload.sender, upload.file.work
-        if work and (other := self._other_id(upload)):
-            return f"its path has {other}, which looks like another ID"
         if sender.evidence >= Evidence.NAME:
             return ""
         if sender.evidence is Evidence.OUTSIDER:
@@ -437,60 +443,12 @@ class _Matcher:
             return f"the class list has no student {work.student!r}"
         return "" if upload.student else "neither the notebook nor its file name says whose it is"
 
-    def _other_id(self, upload: _Upload) -> str:
-        """Return a number in the path that may be a mistyped ID, or one from another class."""
-        sender, own = upload.sender, normalize_id(upload.work.student)
-        if sender.is_vouched or len(own) < _LONG_ID_DIGITS:
-            return ""
-        path = "/".join(self.directory.plain(upload.file.parts))
-        for number in map(normalize_id, re.findall(r"\d+", path)):
-            is_alike = abs(len(number) - len(own)) <= 1 and number.startswith(own[: len(own) // 2])
-            is_explained = any(number == normalize_id(each.id) for each in sender.students)
-            if is_alike and number != own and not is_explained:
-                return number
-        return ""
-
-    def _flag_unknown_names(self, by_student: dict[Student, list[_Upload]]) -> None:
-        """Hold a grade if a sheet's path may name somebody who is not in the class list."""
-        paths = [
-            (student, upload, self.directory.unknown_words(self._own_parts(upload.file), student))
-            for student, uploads in by_student.items()
-            for upload in uploads
-            if not upload.sender.is_vouched
-        ]
-        users = Counter(word for _, word in {(s, word) for s, _, words in paths for word in words})
-        for student, upload, words in paths:
-            rare = " ".join(each for each in words if users[each] < _COMMON_WORD_STUDENTS)
-            if rare and student.name:
-                text = f"the path {upload.file.path} has {rare!r}, which may name somebody else"
-                self._flag(student, text, "always")
-                self.batch.unmatched.append(upload.file.name)
-            elif rare and upload.sender.evidence is Evidence.NONE:
-                self.unverified.add(student.id)
-
-    def _flag_partial_names(
-        self, student: Student, uploads: list[_Upload], present: Collection[Student]
-    ) -> None:
-        """Hold both grades if a sheet's path has a part of a classmate's name, or their ID.
-
-        Such a word can be chance, so it is ignored if both have just their own sheets.
-        """
-        for upload in uploads:
-            if upload.sender.is_vouched:
-                continue
+    def _list_unnamed_versions(self, student: Student, uploads: list[_Upload]) -> None:
+        """List each of several versions that may be the copy of anyone who has no file."""
+        for upload in uploads if len(uploads) > 1 else ():
             is_named = upload.sender.students or safe_filename(student.id) in upload.file.path
-            if len(uploads) > 1 and not is_named:  # it may be the copy of anyone who has no file
+            if not is_named and not upload.sender.account:
                 self.batch.unmatched.append(upload.file.name)
-            others = self.directory.partly_named(self._own_parts(upload.file), [student])
-            others = [each for each in others if len(uploads) > 1 or each not in present]
-            start = f"conflict: the path {upload.file.path} may refer to"
-            if others:
-                names = " or ".join(map(full_name, others))
-                text = f"{start} {names}, so it could be their copy"
-                self._flag(student, text, "always")
-            for other in others:
-                text = f"{start} them, but was matched to {full_name(student)}"
-                self._flag(other, text, "if missing")
 
     def _unmatched(self, upload: _Upload, reason: str) -> None:
         """Set aside a sheet, and flag it for every student that it may belong to."""
@@ -526,6 +484,7 @@ class _Matcher:
     def _add_tasks(self, student: Student, uploads: list[_Upload]) -> None:
         """Queue a student's versions. Someone else's sheet is graded only if they have no other."""
         own = [each for each in uploads if each.assigned or each.is_for(student)]
+        attempts = [each.sender.attempt for each in own or uploads]
         for upload in uploads:
             name = upload.file.name
             notes = []
@@ -550,8 +509,9 @@ class _Matcher:
                 continue
             work = replace(upload.work, edition=self._edition_of(student, upload))
             seed = self._seed_for(student, upload)
-            attempts = (each.sender.attempt for each in own or uploads)
             replaced = is_replaced(upload.sender.attempt, attempts)
+            if not replaced and upload.sender.attempt and upload.sender.attempt.is_late:
+                self.batch.late[student] = "late"
             task = Task(work, student, seed, tuple(notes), name, upload.assigned, replaced)
             self.batch.tasks.append(replace(task, own=self.batch.own, digest=upload.file.digest))
             questions = None if upload.file.old_grade else self.batch.own
@@ -566,6 +526,20 @@ class _Matcher:
                 self._flag(student, text, "never")
             elif upload.sender.account and upload.sender.evidence is Evidence.NONE:
                 self.unverified.add(student.id)
+        self._hold_for_later_attempts(student, attempts)
+
+    def _hold_for_later_attempts(self, student: Student, graded: list[Attempt | None]) -> None:
+        """Hold a grade for each ungraded file that may have come after the graded ones."""
+        batch = self.batch
+        for upload in self.all_uploads:
+            name, attempt = upload.file.name, upload.sender.attempt
+            if attempt and name in batch.strays and (later := later_attempt(attempt, graded)):
+                text = (
+                    f"{name} {later}, and was not graded: {batch.strays[name]}. Drop it if the"
+                    " earlier notebook counts"
+                )
+                batch.flags = [x for x in batch.flags if (x.student, x.file) != (student, name)]
+                batch.flags.append(Flag(student, text, "always", file=name))
 
     def _seed_for(self, student: Student, upload: _Upload) -> str:
         """Return the student's own seed. Their sheet tells which, if their ID has or had two."""

@@ -12,20 +12,23 @@ from redislab.sheets.roster.classlist import Student
 from redislab.sheets.roster.decisions import parse_points
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.archives import VERSION_DIGITS, File, PathParts
-from redislab.sheets.submissions.override_file import ADD_COLUMN, COLUMNS, read_overrides
-from redislab.sheets.submissions.records import SubmissionBatch
+from redislab.sheets.submissions.override_file import COLUMNS, read_overrides
+from redislab.sheets.submissions.records import Flag, SubmissionBatch
 from redislab.sheets.submissions.uploaders import Directory
 
 # The value of the `student` column that excludes a file from grading.
 NO_STUDENT = "nobody"
+# The value for a row about everyone who has handed in, which "*" means too.
+EVERYONE = "all"
 
 _VERSION = re.compile(rf"(.*?)(?: #([\da-f]{{{VERSION_DIGITS}}}))?", re.DOTALL)
 
 
 @dataclass(frozen=True)
 class Override:
-    """A row of the file. It has `points` or `add`, or else assigns its `file`."""
+    """A row of a table. It has `points` or `add`, or else assigns its `file`."""
 
+    path: Path
     row: int
     student: str
     sheet: str
@@ -35,6 +38,16 @@ class Override:
     file: PathParts
     version: str
     reason: str
+    is_for_class: bool
+
+    @property
+    def label(self) -> str:
+        """Where it is, for messages."""
+        return f"row {self.row} of {self.path}"
+
+    def about(self, text: str) -> str:
+        """Return a sentence about it."""
+        return f"Row {self.row} of {self.path} {text}."
 
     @property
     def is_assignment(self) -> bool:
@@ -43,84 +56,84 @@ class Override:
 
 
 class Overrides:
-    """The rows of an overrides file.
+    """The rows of all tables of overrides.
 
     Args:
-        path: The table.
+        paths: The tables.
         students: The class; empty if there is no class list.
         encoding: The encoding of a file that isn't Unicode.
         is_own_sheet: Whether a name is that of one of the instructor's own sheets.
 
     Attributes:
-        note: Which encoding was taken, or "" if it is certain.
+        tables: The tables, by their paths.
 
     Raises:
-        TableError: The file has bad rows.
+        TableError: A table has bad rows.
     """
 
     def __init__(
         self,
-        path: Path,
+        *paths: Path,
         students: Sequence[Student] = (),
         encoding: str | None = None,
         is_own_sheet: Callable[[str], bool] = lambda _: False,
     ) -> None:
-        self._table = table = read_overrides(path, encoding)
-        self.path, self.note = path, table.note
+        self.tables = {path: read_overrides(path, encoding) for path in paths}
         self.rows: list[Override] = []
         self._directory = Directory(students) if students else None
-        problems = []
-        for number, cells in table.records.items():
-            try:
-                self.rows.append(_parse(number, cells, self._directory, is_own_sheet))
-            except ValueError as problem:
-                problems.append((number, str(problem)))
-        table.reject(problems)
-        self._by_student: dict[tuple[str, str], list[Override]] = defaultdict(list)
+        for path, table in self.tables.items():
+            problems = []
+            for number, cells in table.records.items():
+                try:
+                    self.rows.append(_parse(path, number, cells, self._directory, is_own_sheet))
+                except ValueError as problem:
+                    problems.append((number, str(problem)))
+            table.reject(problems)
+        self._by_student: dict[tuple[str | None, str], list[Override]] = defaultdict(list)
         for row in self.rows:
-            self._by_student[normalize_id(row.student), row.sheet].append(row)
+            student = None if row.is_for_class else normalize_id(row.student)
+            self._by_student[student, row.sheet].append(row)
 
     def rows_of(self, student: Student, sheet: str) -> list[Override]:
-        """Return the rows about one student's sheet."""
-        return self._by_student[normalize_id(student.id), sheet]
-
-    def about(self, row: Override, text: str) -> str:
-        """Return a sentence about a row."""
-        return f"Row {row.row} of {self.path} {text}."
+        """Return the rows about one student's sheet, and those for the whole class."""
+        return self._by_student[None, sheet] + self._by_student[normalize_id(student.id), sheet]
 
     def _is_outsider(self, row: Override) -> bool:
-        is_nobody = row.is_assignment and row.student == NO_STUDENT
-        return not (is_nobody or self._directory is None or self._directory.by_id(row.student))
+        if row.is_for_class or (row.is_assignment and row.student == NO_STUDENT):
+            return False
+        return self._directory is not None and not self._directory.by_id(row.student)
+
+    def _reject(self, problems: Sequence[tuple[Override, str]]) -> None:
+        for path, table in self.tables.items():
+            table.reject((row.row, text) for row, text in problems if row.path == path)
 
     def assignments(self, files: Sequence[File], batch: SubmissionBatch) -> dict[object, str]:
         """Return the student's ID or NO_STUDENT by `File.key`, and note what each row names.
 
         Raises:
-            TableError: A row names several files, or assigns the same one as another row.
+            TableError: A row names several files.
         """
-        found: dict[object, str] = {}
+        found: dict[object, Override] = {}
         problems = []
         for row in self.rows:
             if row.sheet != batch.sheet:
                 continue
             if self._is_outsider(row):
                 text = f"wasn't used: the class list has no {row.student!r}"
-                batch.warnings.append(self.about(row, text))
+                batch.warnings.append(row.about(text))
             elif row.file:
                 try:
                     named = _files_of(row, files)
                 except ValueError as problem:
-                    problems.append((row.row, str(problem)))
+                    problems.append((row, str(problem)))
                     continue
-                batch.named[row.row] = [file.name for file in named]
+                batch.named[row.label] = [file.name for file in named]
                 if warning := _warning(row, named):
-                    batch.warnings.append(self.about(row, warning))
-                if row.is_assignment:
-                    if twice := [file.name for file in named if file.key in found]:
-                        problems.append((row.row, f"an earlier row already assigns {twice[0]}"))
-                    found |= {file.key: row.student for file in named}
-        self._table.reject(problems)
-        return found
+                    batch.warnings.append(row.about(warning))
+                for file in named if row.is_assignment else ():
+                    batch.flags += _disputes(found.setdefault(file.key, row), row, batch.students)
+        self._reject(problems)
+        return {key: row.student for key, row in found.items()}
 
     def check(self, batch: SubmissionBatch, first_moved: int | None = None) -> None:
         """Check the points of the students who get a grade, before any notebook runs.
@@ -128,10 +141,9 @@ class Overrides:
         From the number `first_moved` on, the questions aren't those that the students had there.
 
         Raises:
-            TableError: A row names no question, has too many points, or repeats another.
+            TableError: A row names no question, or has too many points.
         """
         problems = []
-        seen: dict[object, int] = {}
         graded = {normalize_id(each.id) for each in batch.students}
         stated: dict[str, set[int]] = defaultdict(set)
         for task in batch.tasks:
@@ -144,31 +156,35 @@ class Overrides:
                 for edition in sorted(stated[student] or {batch.edition}):
                     question = _check_points(row, batch.entry.points(edition))
             except ValueError as problem:
-                problems.append((row.row, str(problem)))
+                problems.append((row, str(problem)))
                 continue
-            if row.points is not None:
-                first = seen.setdefault((student, question, row.file, row.version), row.row)
-                if first != row.row:
-                    problems.append((row.row, f"row {first} already sets these points"))
             names = list(batch.questions)
             is_number = question and row.question.casefold() != question.casefold()
             if is_number and first_moved and names.index(question) + 1 >= first_moved:
                 advice = f"write the question's name, one of {', '.join(names)}"
-                problems.append((row.row, f"the numbers have changed since the handout: {advice}"))
-            if student not in graded and not row.file:
-                problems.append((row.row, f"{row.student} handed in nothing: add --students"))
-        self._table.reject(problems)
+                problems.append((row, f"the numbers have changed since the handout: {advice}"))
+            if student not in graded and not row.file and not row.is_for_class:
+                problems.append((row, f"{row.student} handed in nothing: add --students"))
+        self._reject(problems)
+
+
+def _disputes(first: Override, row: Override, students: Sequence[Student]) -> list[Flag]:
+    """Return the holds for two rows that assign the same file, if they disagree."""
+    ids = {normalize_id(first.student), normalize_id(row.student)}
+    text = f"{first.label} and {row.label} assign the same file differently: remove one"
+    rivals = [each for each in students if len(ids) > 1 and normalize_id(each.id) in ids]
+    return [Flag(each, text, "even if decided") for each in rivals]
 
 
 def _parse(
+    path: Path,
     number: int,
     cells: Mapping[str, str],
     directory: Directory | None,
     is_own_sheet: Callable[[str], bool],
 ) -> Override:
     """Validate one row and return it as an `Override`."""
-    student, sheet, question, points, file, reason = (cells[each] for each in COLUMNS)
-    add = cells[ADD_COLUMN]
+    student, sheet, question, points, file, reason, add = (cells[each] for each in COLUMNS)
     for name in ("student", "sheet", "reason"):
         if not cells[name]:
             raise ValueError(f"the {name} is missing")
@@ -176,14 +192,17 @@ def _parse(
         raise ValueError("a row needs either points, or points to add, or a file and no question")
     value = parse_points(points or add) if points or add else None
     if unicodedata.normalize("NFKC", points).startswith("+"):
-        raise ValueError(
-            f'a spreadsheet would drop the sign of {points}: put it in a column "{ADD_COLUMN}"'
-        )
+        raise ValueError(f'a spreadsheet would drop the sign of {points}: put it in a column "add"')
     is_change = bool(add) or (value or 0) < 0
+    is_for_class = False
     if file and student.casefold() == NO_STUDENT:
         student = NO_STUDENT
     elif directory and (known := directory.by_id(student) or directory.by_alias(student)):
         student = known.id
+    elif unicodedata.normalize("NFKC", student).casefold() in {EVERYONE, "*"}:
+        student, is_for_class = "*", True
+        if file or not (question or is_change):
+            raise ValueError("a row for the class needs a question or points to add, and no file")
     named = _VERSION.fullmatch(unicodedata.normalize("NFC", file))
     assert named is not None, "it matches any text"
     parts = tuple(filter(None, re.split(r"[/\\]", named[1])))
@@ -191,7 +210,19 @@ def _parse(
         raise ValueError(f"{file!r} is not the name of a file")
     name = own_name(sheet) if is_own_sheet(own_name(sheet)) else find_sheet(sheet).name
     new, change = (None, value) if is_change else (value, None)
-    return Override(number, student, name, question, new, change, parts, named[2] or "", reason)
+    return Override(
+        path,
+        number,
+        student,
+        name,
+        question,
+        new,
+        change,
+        parts,
+        named[2] or "",
+        reason,
+        is_for_class,
+    )
 
 
 def _files_of(row: Override, files: Sequence[File]) -> list[File]:

@@ -71,10 +71,11 @@ class SubmissionBatch:
         students: Those who get a row.
         files: All files, by name.
         filing: The student whose folder a new file goes into, by `File.key`.
-        named: The names of the files that each row of the overrides names, by its number.
+        named: The names of the files that each row of the overrides names, by its label.
         tasks: The notebooks to grade, including every version that a student submitted.
         strays: The reason why each remaining file is not graded, by its name.
         flags: Issues with individual students.
+        late: Who handed in late: the platform's own words for the hand-in that counts, or "late".
         warnings: Issues with the class as a whole.
         unmatched: The files that the instructor must assign to a student.
         error: The reason why nothing should be graded, such as a wrong key, or "".
@@ -86,10 +87,11 @@ class SubmissionBatch:
     students: list[Student] = field(default_factory=list)
     files: dict[str, File] = field(default_factory=dict)
     filing: dict[object, Student] = field(default_factory=dict)
-    named: dict[int, list[str]] = field(default_factory=dict)
+    named: dict[str, list[str]] = field(default_factory=dict)
     tasks: list[Task] = field(default_factory=list)
     strays: dict[str, str] = field(default_factory=dict)
     flags: list[Flag] = field(default_factory=list)
+    late: dict[Student, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
     unmatched: list[str] = field(default_factory=list)
     error: str = ""

@@ -1,13 +1,20 @@
-"""Find out when a file was uploaded to Moodle, which only the grading worksheet says."""
+"""Compare the files from Moodle with what its grading worksheet says was handed in.
+
+A status is a list such as "Submitted for grading - 2 days 3 hours late - Graded". In every language
+only a draft's first item has parentheses, and only lateness has numbers without a year.
+"""
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterator
-from dataclasses import replace
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+from datetime import datetime
+from pathlib import Path
 
 from redislab.sheets.roster.classlist import Roster, Student
-from redislab.sheets.roster.platforms import Format, participant_number
+from redislab.sheets.roster.platforms import participant_number
 from redislab.sheets.submissions.archives import File
+from redislab.sheets.submissions.records import Flag, SubmissionBatch
 from redislab.sheets.submissions.uploaders import uploader_in
 
 _MONTHS = (
@@ -26,44 +33,148 @@ _MONTHS = (
 )
 
 
-def upload_times(roster: Roster | None) -> dict[str, str]:
-    """Return the time of each participant's last upload, by the number in Moodle's file names."""
-    if roster is None or roster.layout.format is not Format.MOODLE_WORKSHEET:
+@dataclass(frozen=True)
+class Entry:
+    """A student's row of the worksheet.
+
+    Attributes:
+        student: The student.
+        status: The submission's status, or "" if the worksheet has no such column.
+        changed: When the submission was last changed, as Moodle wrote it.
+    """
+
+    student: Student
+    status: str
+    changed: str
+
+    @property
+    def time(self) -> str:
+        """The time of that change, or "" if there is none, or it is unclear."""
+        return _time(self.changed)
+
+    @property
+    def has_submission(self) -> bool:
+        """Whether Moodle has anything of the student's, which it hasn't after a removal."""
+        return any(map(str.isdigit, self.changed))
+
+    @property
+    def is_draft(self) -> bool:
+        """Whether the student hasn't submitted what they uploaded."""
+        return bool(re.search(r"[(\uff08]", self.status.split(" - ")[0]))
+
+    @property
+    def lateness(self) -> str:
+        """Moodle's words for how late the last change was, or ""."""
+        second = [*self.status.split(" - "), ""][1].strip()
+        is_duration = re.search(r"\d", second) and not re.search(r"\d{4}|\d:\d", second)
+        return second if is_duration and self.has_submission else ""
+
+
+def worksheet_entries(roster: Roster | None) -> dict[str, Entry]:
+    """Return each participant's row, by the number in Moodle's file names."""
+    if roster is None or (changed := roster.layout.worksheet_column("submitted")) is None:
         return {}
-    # In any language, "Last modified (submission)" is the first of two headings of its kind.
-    headings = roster.layout.headings
-    columns = [at for at, each in enumerate(headings) if each.endswith((")", "\uff09"))]
-    if len(columns) < 2 and "Last modified (submission)" not in headings:
-        return {}
-    return {participant_number(x.cell(0)): _time(x.cell(columns[0])) for x in roster.layout.rows}
+    status, rows = roster.layout.worksheet_column("status"), {x.line: x for x in roster.layout.rows}
+    found = {}
+    for student in roster.students:
+        row = rows[student.row]
+        entry = Entry(student, "" if status is None else row.cell(status), row.cell(changed))
+        found[participant_number(row.cell(0))] = entry
+    return found
 
 
-def with_time(file: File, times: dict[str, str]) -> File:
-    """Return a file that was just given, with its uploader's time from `upload_times`."""
-    uploaded = times.get(_participant(file), "")
-    return replace(file, uploaded=uploaded, packed=file.packed if uploaded else "")
+def with_time(file: File, entries: dict[str, Entry], source: Path) -> File:
+    """Return a file that was just read from `source`, with what is known of its time."""
+    if file.packed:  # any zip file but a platform's has the times of somebody's own computer
+        return file if uploader_in(file.parts) else replace(file, packed="")
+    entry, path = entries.get(_participant(file)), source.joinpath(*file.parts[:2])
+    if entry is None or not entry.time:
+        return file
+    # An unpacked download can't have an upload from after its files were written.
+    written = next(x for x in (path, *path.parents) if x.exists()).stat().st_mtime
+    written_at = datetime.fromtimestamp(written).astimezone()
+    return replace(file, uploaded=min(entry.time, f"{written_at:%Y-%m-%d %H:%M}"))
 
 
-def corrected_times(files: Collection[File]) -> Iterator[str]:
-    """Yield each file's time. It isn't later than one that came with a newer zip file."""
-    uploads = defaultdict(list)
-    for file in filter(lambda each: each.packed, files):
-        uploads[_participant(file)].append(file)
+def check_worksheet(
+    batch: SubmissionBatch, roster: Roster | None, files: Collection[File], gone: Collection[File]
+) -> None:
+    """Hold each grade that isn't for what Moodle has now, and note who was late.
+
+    Args:
+        batch: The matched files, which get the findings.
+        roster: The class list, which may be the worksheet.
+        files: Those files, each once for every way in which it came.
+        gone: Files that were downloaded too, even if the instructor has dropped them since.
+    """
+    entries, current = worksheet_entries(roster), {x.name for x in batch.tasks if not x.replaced}
+    downloaded, counted = defaultdict[str, list[File]](list), defaultdict[str, list[File]](list)
+    for file in (*files, *gone):
+        downloaded[_participant(file)].append(file)
     for file in files:
-        others = uploads[_participant(file)] if file.packed else []
-        yield min([file.uploaded, *(x.uploaded for x in others if x.packed > file.packed)])
+        if file.name in current:
+            counted[_participant(file)].append(file)
+    if downloaded.keys().isdisjoint(entries):  # the worksheet is another assignment's
+        return
+    unchecked = []
+    for number, entry in entries.items():
+        student = entry.student
+        if text := _hold(entry, downloaded[number], counted[number]):
+            batch.flags.append(Flag(student, text, "always"))
+        if _is_later(entry, downloaded[number]):  # an override would hide the flag
+            who = f"{student.id} {student.name}".strip()
+            batch.warnings.append(f"Moodle has a later upload of {who}: download the files again.")
+        elif counted[number] and entry.has_submission:
+            if entry.lateness and _has_last(counted[number], downloaded[number]):
+                batch.late[student] = entry.lateness
+            zips = [_covered_until(each) for each in downloaded[number] if each.packed]
+            if not entry.time or entry.time > max(zips, default=""):
+                unchecked.append(entry)
+    if unchecked:
+        batch.warnings.append(_unchecked_warning(unchecked))
 
 
-def not_downloaded(roster: Roster, files: Collection[File]) -> list[Student]:
-    """Return the students whose last upload, by the worksheet, is later than all these files."""
-    times, seen = upload_times(roster), dict[str, str]()
-    pairs = zip(corrected_times(files), map(_participant, files), strict=True)
-    for uploaded, number in sorted(pairs):
-        seen[number] = uploaded or times.get(number, "")  # a file without a time may be the last
-    if seen.keys().isdisjoint(times):  # the worksheet is another assignment's
-        return []
-    numbers = {row.line: participant_number(row.cell(0)) for row in roster.layout.rows}
-    return [x for x in roster.students if times[numbers[x.row]] > seen.get(numbers[x.row], "")]
+def _covered_until(file: File) -> str:
+    """Return the time of the last upload that a file's download can have, or "" if unknown."""
+    return "{}-{}-{} {}:{}".format(*file.packed.split("-")) if file.packed else file.uploaded
+
+
+def _is_later(entry: Entry, downloaded: Collection[File]) -> bool:
+    """Return whether Moodle has something that none of a student's downloads can have."""
+    if not downloaded:
+        return entry.has_submission
+    return "" < max(map(_covered_until, downloaded)) < entry.time
+
+
+def _has_last(counted: Collection[File], downloaded: Collection[File]) -> bool:
+    """Return whether a file that counts may be from the last download, which the status is of."""
+    return any(_covered_until(x) in {"", max(map(_covered_until, downloaded))} for x in counted)
+
+
+def _hold(entry: Entry, downloaded: Collection[File], counted: Collection[File]) -> str:
+    """Return why a student's grade isn't for what they last handed in, or ""."""
+    status = f' ("{entry.status}")' if entry.status else ""
+    if _is_later(entry, downloaded):
+        return (
+            f"Moodle has a later upload or change, of {entry.changed}{status}. Download the files"
+            " again, and if that brings none of theirs, enter their points"
+        )
+    if counted and not entry.has_submission:
+        return (
+            f"Moodle has no submission{status}: it was removed, or the worksheet is older than the"
+            " files. Download the worksheet again, drop their files, or enter their points"
+        )
+    if entry.is_draft and _has_last(counted, downloaded):
+        return f"Moodle has only a draft{status}. Enter their points if it counts, or else drop it"
+    return ""
+
+
+def _unchecked_warning(entries: Collection[Entry]) -> str:
+    ids = ", ".join(each.student.id for each in entries)
+    advice = "pass Moodle's zip file itself, which says when it was made"
+    if unclear := [each.changed for each in entries if not each.time]:
+        advice = f'download the worksheet in English, because "{unclear[0]}" can\'t be read'
+    return f"It is unknown whether Moodle has newer files of {ids}. To check that, {advice}."
 
 
 def _participant(file: File) -> str:

@@ -3,7 +3,9 @@
     Moodle      Ada Okafor_501_assignsubmission_file/x.ipynb
                 Ada Okafor_501_assignsubmission_file_x.ipynb
     Canvas      okaforada_LATE_31001_9900101_x.ipynb
+                okaforada_31001_text.html (typed in, instead of a file)
     Blackboard  Sheet 3_aokafor_attempt_2026-03-01-09-30-00_x.ipynb
+                Sheet 3_aokafor_attempt_2026-03-01-09-30-00.txt (the attempt's receipt)
 
 `x.ipynb` is the student's own file name. That name, and any path inside an uploaded zip file, could
 imitate these patterns, so only the leftmost match in a path counts.
@@ -12,11 +14,11 @@ imitate these patterns, so only the leftmost match in a path counts.
 import re
 import unicodedata
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
-from itertools import pairwise, takewhile
+from itertools import takewhile
 
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
@@ -27,8 +29,9 @@ ID_IN_PATH_MIN = 4
 _FILE_NAME_PATTERNS = {
     "Moodle": re.compile(r"(?P<name>.*?)_(?P<account>\d+)_assignsubmission_"),
     "Canvas": re.compile(
-        r"(?:(?P<name>[^\sA-Z_]*?(?:_[^\sA-Z\d_]+)*?)[_-])??(?:(?:LATE|late)_)?"
-        r"(?<![^_-])(?P<account>[1-9]\d*)_(?:question_\d+_)?(?P<attachment>\d+)_"
+        r"(?:(?P<name>[^\sA-Z_]*?(?:_[^\sA-Z\d_]+)*?)[_-])??(?P<late>(?:LATE|late)_)?"
+        r"(?<![^_-])(?P<account>[1-9]\d*)_(?:question_\d+_)?"
+        r"(?P<attachment>\d+(?=_)|(?:text|link)(?=\.html$))_?"
     ),
     # The word "attempt" is translated.
     "Blackboard": re.compile(
@@ -36,7 +39,6 @@ _FILE_NAME_PATTERNS = {
     ),
 }
 _ANONYMOUS_NAMES = {"", "participant", "anon", "anonymous"}
-_UMLAUTS = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue"})
 _NAME_MAX = 64  # the longest ID or name that is searched for in a file name
 # Chinese, Japanese and Korean need no space between words, so each of their characters is a token.
 _TOKEN = re.compile(r"\d+|[^\W\d_\u1100-\u11ff\u2e80-\U0003ffff]+|\S")
@@ -48,21 +50,6 @@ _DATE = re.compile(
     re.IGNORECASE,
 )
 _MAYBE_DATE = re.compile(rf"{_YEAR}(?:(?:0[1-9]|1[0-2])[0-3]\d)?")
-# Words in a path that are nobody's name.
-_ORDINARY_WORDS = frozenset(
-    """
-    and answer answers assignment attempt backup class completed copy corrected course done
-    download downloads draft edited email ex exercise exercises fall files final finished fixed for
-    from group hand handin handins homework hw in inbox inner ins ipynb lab last late latest mail
-    mine my new notebook notebooks of old redis redislab resubmission revised section sheet sheets
-    solution solutions solved spring submission submissions submit submitted the to
-    untitled update updated upload uploads ver version week with work zip
-    cache choose cluster measure replicate sentinel shard
-    abgabe aufgabe blatt devoir hoja kopie losung tarea ubung zuoye
-    作业 作業 练习 习题 实验 报告 答案 副本 最终 修改 提交 补交 完成 未命名 学号 姓名
-    的 我 第 次 版 新 班 组 年 月 日 一 二 三 四 五 六 七
-    """.split()  # noqa: SIM905
-)
 
 
 @dataclass(frozen=True)
@@ -70,20 +57,22 @@ class Attempt:
     """A file's place among a student's uploads, according to the platform.
 
     Attributes:
-        series: What the uploads that replace each other have in common.
-        number: Greater for a later upload of the series.
+        platform: "Moodle", "Canvas" or "Blackboard".
+        account: Whose uploads they are.
+        number: Greater for a later upload, or 0 if the order is unknown.
+        name: What the uploads that replace each other have in common.
+        is_late: Whether the file's name says so, as only Canvas's do.
+        zips: The times of Moodle's zip files that had it.
+        downloads: Two files that share one of these are from the same attempt.
     """
 
-    series: tuple[str, ...]
-    number: int
-
-
-def is_replaced(attempt: Attempt | None, others: Iterable[Attempt | None]) -> bool:
-    """Return whether the platform's names say that one of the other uploads came in its place."""
-    return attempt is not None and any(
-        each is not None and each.series == attempt.series and each.number > attempt.number
-        for each in others
-    )
+    platform: str
+    account: str
+    number: int = 0
+    name: str = ""
+    is_late: bool = False
+    zips: frozenset[int] = frozenset()
+    downloads: frozenset[object] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -95,26 +84,33 @@ class Uploader:
         name: The person's name, or "" if the platform gives none.
         account: The platform's user number, or Blackboard's "assignment_username".
         download: The path of the folder or zip file that the platform created.
-        attempt: Which of the person's uploads this is, if the name says so.
+        attempt: Which of the person's uploads this is, as far as the name says.
     """
 
     platform: str
     name: str
     account: str
     download: tuple[str, ...]
-    attempt: Attempt | None = field(default=None, compare=False)
+    attempt: Attempt = field(compare=False)
 
 
-def _attempt_in(platform: str, found: re.Match[str]) -> Attempt | None:
+def _attempt_in(platform: str, found: re.Match[str]) -> Attempt:
     """Read Blackboard's time of the attempt, or Canvas's number of the file. Moodle has neither."""
     if platform == "Blackboard":
-        return Attempt((platform, found["account"]), int(found["time"].replace("-", "")))
+        return Attempt(platform, found["account"], int(found["time"].replace("-", "")))
     if platform == "Canvas":
         # Canvas also numbers the files of one attempt, so only a file of the same name replaces
         # another. It turns a second x.ipynb into x-1.ipynb, and a browser into x (1).ipynb.
         name = re.sub(r"(?:-\d+| ?\(\d+\))*\.\w+$", "", found.string[found.end() :])
-        return Attempt((platform, found["account"], name), int(found["attachment"]))
-    return None
+        number = int(found["attachment"]) if found["attachment"].isdecimal() else 0
+        return Attempt(platform, found["account"], number, name, bool(found["late"]))
+    return Attempt(platform, found["account"])
+
+
+def is_receipt(parts: Sequence[str]) -> bool:
+    """Return whether a file is the note that Blackboard adds to every attempt."""
+    found = _FILE_NAME_PATTERNS["Blackboard"].match(parts[-1])
+    return found is not None and parts[-1][found.end() :] == ".txt"
 
 
 def _has_long_id_numbers(found: re.Match[str]) -> bool:
@@ -178,11 +174,6 @@ class Sender:
     attempt: Attempt | None = None
     name: str = ""
 
-    @property
-    def is_vouched(self) -> bool:
-        """Whether a platform or the instructor names the sender, whatever else is in the path."""
-        return bool(self.account) or self.evidence is Evidence.ACCOUNT
-
 
 class Directory:
     """Looks up students by ID, alias or name.
@@ -202,7 +193,6 @@ class Directory:
         self._ids = {normalize_id(each.id): each for each in students}
         self._names: dict[str, list[Student]] = defaultdict(list)
         self._by_letters: dict[tuple[object, str], list[Student]] = defaultdict(list)
-        self._partial_names: dict[str, list[Student]] = defaultdict(list)
         self._aliases: dict[str, list[Student]] = defaultdict(list)
         for student in students:
             words = _words(_without_accents(student.name))
@@ -210,14 +200,8 @@ class Directory:
                 self._names[spelling].append(student)
             for fold in _FOLDS:
                 self._by_letters[fold, _letters(_words(fold(student.name)))].append(student)
-            for piece in _name_pieces(student.name):
-                self._partial_names[piece].append(student)
             for alias in {normalize_id(each) for each in student.aliases if each}:
                 self._aliases[alias].append(student)
-
-    def plain(self, parts: Sequence[str]) -> list[str]:
-        """Return a path without the sheet's name where `make` put it, since that names nobody."""
-        return [each.replace(f"sheet-{self._own_sheet}-", "sheet-1-", 1) for each in parts]
 
     def by_id(self, text: str) -> Student | None:
         """Return the student with this ID."""
@@ -248,55 +232,6 @@ class Directory:
         if uploader is not None:
             return bool(self.by_name(uploader.name))
         return any(self.by_name(part) or self._names_in(part) for part in parts)
-
-    def partly_named(self, parts: Sequence[str], known: Sequence[Student]) -> list[Student]:
-        """Return the students who have their ID or a part of their name in a path.
-
-        What is also in the name of a `known` student doesn't count.
-        """
-        found = [each for part in parts for each in self.ids_in(part) if each not in known]
-        for part in parts:
-            text, edges = _joined_tokens(part)
-            for group in _longest_matches(text, edges, edges, self._partial_names.get):
-                if set(group).isdisjoint(known):
-                    found += group
-        return list(dict.fromkeys(found))
-
-    def unknown_words(self, parts: Sequence[str], student: Student) -> list[str]:
-        """Return the words in a student's path that may be the name or the ID of an outsider.
-
-        What follows the student's full name, or is inside their own folder, doesn't count.
-        """
-        own = {"".join(_words(_without_accents(each))) for each in (student.id, *student.aliases)}
-        own |= {each.partition("@")[0].casefold() for each in (student.id, *student.aliases)}
-        own |= set(_TOKEN.findall(_without_accents(self._own_sheet)))
-        digits = {len(each) for each in re.findall(rf"\d{{{ID_IN_PATH_MIN},}}", student.id)}
-
-        def known(word: str) -> bool:
-            people = (*self._names.get(word, ()), *self._partial_names.get(word, ()))
-            return word in own or word in _ORDINARY_WORDS or student in people
-
-        found: list[str] = []
-        for part in parts:
-            if student in {self.by_id(name := part.removesuffix(".zip")), self.by_alias(name)}:
-                break
-            spaced = re.sub(rf"(?i){re.escape(student.id)}(?<=\d)(?!\d)", " ", part)
-            spaced = re.sub(r"-(?=\d*[a-f])[\da-f]{8}\b", " ", spaced)  # `safe_filename`'s checksum
-            text, edges = _joined_tokens(_DATE.sub(" ", spaced))
-            words = [
-                word
-                for word in _unmatched_tokens(text, edges, known)
-                if (
-                    len(word) in digits and not (self.by_id(word) or _MAYBE_DATE.fullmatch(word))
-                    if word.isdecimal()
-                    else len(word) > 1 or not word.isascii()
-                )
-            ]
-            if any(student in group for group in self._names_in(part)):
-                # One more character makes another Chinese name: 李明华 is not 李明.
-                return found + (words if len("".join(words)) == 1 else [])
-            found += words
-        return found
 
     def senders(self, paths: Sequence[Sequence[str]], sources: Sequence[str]) -> list[Sender]:
         """Identify the sender of each path, given the name of the folder around each."""
@@ -399,12 +334,14 @@ class Directory:
         """Look for a student's ID or name in the folders and the file name, from the outside in."""
         suspects: dict[Student, None] = {}
         is_disputed = False
-        for at, part in enumerate(self.plain(parts)):
+        for at, written in enumerate(parts):
+            # The sheet's name, where `make` put it, names nobody.
+            part = written.replace(f"sheet-{self._own_sheet}-", "sheet-1-", 1)
             is_folder = at < len(parts) - 1
             named = self._names_in(part)
             # An ID such as 2024 may be a year, unless it is all that the file is called.
             stem = "" if is_folder else re.sub(r"^sheet-\w+-|\.\w+$", "", part)
-            ids = [s for s in self.ids_in(part) if s.id == stem or not _MAYBE_DATE.fullmatch(s.id)]
+            ids = [s for s in self._ids_in(part) if s.id == stem or not _MAYBE_DATE.fullmatch(s.id)]
             if not ids and is_folder:
                 name = re.sub(r"(?i)\.zip$", "", part)
                 alias = self.by_alias(name) if len(name) >= ID_IN_PATH_MIN else None
@@ -422,7 +359,7 @@ class Directory:
             suspects |= dict.fromkeys(found)
         return Sender(students=tuple(suspects), label="its uploader", is_disputed=is_disputed)
 
-    def ids_in(self, part: str) -> list[Student]:
+    def _ids_in(self, part: str) -> list[Student]:
         """Return the students whose ID is in a file name, even if it touches other words."""
         text = _DATE.sub(" ", unicodedata.normalize("NFKC", part))
 
@@ -458,17 +395,6 @@ def _joined_tokens(part: str) -> tuple[str, set[int]]:
     return text, edges
 
 
-def _name_pieces(name: str) -> set[str]:
-    """Return what a person may be called for short: "müller", "mueller", or "娜娜" for 欧阳娜娜."""
-    spelled_out = unicodedata.normalize("NFC", name).casefold().translate(_UMLAUTS)
-    pieces: set[str] = set()
-    for word in (*_words(_without_accents(name)), *_words(_without_accents(spelled_out))):
-        tokens = _TOKEN.findall(word)
-        for at in range(len(tokens)):
-            pieces |= {"".join(tokens[:at]), "".join(tokens[at:])}
-    return {each for each in pieces if len(each) > 1 and not each.isdecimal()}
-
-
 def _longest_matches[T](
     text: str, starts: set[int], ends: set[int], find: Callable[[str], T | None]
 ) -> list[T]:
@@ -481,16 +407,6 @@ def _longest_matches[T](
                 covered = end
                 break
     return found
-
-
-def _unmatched_tokens(text: str, edges: set[int], is_known: Callable[[str], bool]) -> Iterator[str]:
-    """Yield the tokens of a text that belong to no known word. A word may have several tokens."""
-    covered = 0
-    for start, end in pairwise(sorted(edges)):
-        ends = (at for at in edges if start < at <= start + _NAME_MAX and is_known(text[start:at]))
-        covered = max(covered, *ends, 0)
-        if end > covered:
-            yield text[start:end]
 
 
 @lru_cache(maxsize=8192)

@@ -9,7 +9,8 @@ import pytest
 from benchmarks import grading as benchmark
 from book.tools.runtime import bundle
 from redislab.cli import main
-from redislab.sheets.course.outputs import LEDGER_FILE, handed_out_edition
+from redislab.sheets.course.outputs import LEDGER_FILE
+from redislab.sheets.course.settings import Settings
 from redislab.sheets.handout import notebooks, printing, repository
 from redislab.sheets.handout.printing import find_browser
 from redislab.sheets.handout.unedited import is_unedited
@@ -200,7 +201,8 @@ def test_the_edition_is_recorded_for_a_class_and_its_key(folder, capsys):
     assert run_sheets_command(capsys, *make, "--student", "7", "--out", "b")[0] == 0
     (folder / "one.key").rename("old.key")
     asked = [("old.key", "5"), ("old.key", "3"), ("two.key", "5"), ("one", "5"), (None, "5")]
-    assert [handed_out_edition(*each) for each in asked] == [1, None, None, None, None]
+    editions = [Settings.of(key).read(sheet).get("edition") for key, sheet in asked]
+    assert editions == [1, None, None, 1, None]  # "one" is the same key, typed
 
 
 def test_only_the_owner_can_read_keys_sheets_and_solutions(folder, capsys):

@@ -272,7 +272,7 @@ def test_a_deleted_upload_and_another_assignments_worksheet_hold_nobody(grade):
         worksheet(day)
         grade(moodle_zip(day, worth))
     Path(rows_of("g.csv")[0][-2]).unlink()
-    assert ("Nothing needs your attention" in grade(), imported()) == (True, ["2"])
+    assert ("had 4 of 15, and now has 2 of 15" in grade(), imported()) == (True, ["2"])
     worksheet(9, ben=9, first=70)
     assert "later upload" not in grade()
 
@@ -282,7 +282,7 @@ def test_canvas_files_of_two_names_may_be_one_attempt_so_no_row_guesses(grade, r
     hand_in("41", 9, "in/a/lundada_41_5001_sheet-5-41.ipynb")
     hand_in("41", 2, "in/b/lundada_41_5002_draft.ipynb")
     *_, output = map(grade, runs)
-    assert "Delete those that don't count" in output
+    assert "Move those that don't count" in output
     assert ("nobody," in output, cells()) == (False, ["", "", ""])
 
 
@@ -312,4 +312,4 @@ def test_a_cell_that_stays_is_listed_with_advice_only_if_that_helps(grade, ada, 
     Path("class.csv").write_text("\n".join(rows), "utf-8")
     attention = grade(hand_in("41", 4), "--missing-zero", *more).partition("your attention")[2]
     assert "42 Ben Roy has 6, but no hand-in" in attention
-    assert ("--replace-grades" in attention) == ((ada, more) == ("7", []))
+    assert ("--replace-grades replaces numbers" in attention) == ((ada, more) == ("7", []))

@@ -11,7 +11,7 @@ from redislab.sheets.cli.command import main
 from redislab.sheets.handout import printing
 from redislab.sheets.handout.moodle_zip import MoodleZip, find_moodle_zips
 from redislab.sheets.roster.classlist import read_roster
-from redislab.sheets.roster.platforms import _PARTICIPANT_WORDS
+from redislab.sheets.roster.worksheet import _PARTICIPANT_WORDS
 from tests.sheets.cli.test_regrading import everything, hand_in, override, page
 from tests.sheets.sample_submissions import judge_all, write_files
 from tests.sheets.students import COURSE_KEY
@@ -162,3 +162,19 @@ def test_the_zip_is_never_a_hand_in(run):
     assert "pages.zip" not in output
     write_files(Path("in"), {"work.zip": {"a.ipynb": b"{}"}, "empty.zip": {}, "bad.zip": b"PK"})
     assert {path.name for path in find_moodle_zips(Path("in"))} == {"copy.ZIP", "pages.zip"}
+
+
+def test_a_chinese_worksheet_takes_sheets_and_scaled_grades(run):
+    headings = "编码,全名,邮箱,状态,得分,满分,可修改,修改于\uff08提交\uff09,修改于\uff08评分\uff09"
+    worksheet(
+        "参与人815,王芳,wf@example.edu,已提交,,30.00,是,2026年3月2日 21:30,-", headings=headings
+    )
+    run("make", "5", *OPTIONS, "--out", "sheets")
+    assert [number for number, _ in uploaded()] == [815]
+    hand_in("in", "wf@example.edu", "worth 2")
+    run("grade", "in", "--students", "class.csv", "--gradebook", "import.csv")
+    lines = Path("import.csv").read_text("utf-8").splitlines()
+    assert lines == [
+        headings,
+        "参与人815,王芳,wf@example.edu,已提交,4,30.00,是,2026年3月2日 21:30,-",
+    ]

@@ -94,7 +94,7 @@ def attention(output):
 
 def offered(output, points="0"):
     """Return the rows that the command offers."""
-    rows = output.partition("student,sheet,question,points,file,reason\n")[2]
+    rows = output.partition("student,sheet,question,points,file,reason,add\n")[2]
     return [row.strip().replace("POINTS", points) for row in rows.splitlines()]
 
 
@@ -168,7 +168,7 @@ class TestFolder:
     def test_a_deleted_file_leaves_no_grade_and_no_page(self, grade):
         grade("in")
         stored()[0].unlink()
-        assert "Nothing needs your attention" in grade("hand-ins")
+        assert "had 2 of 15, and now has no grade" in grade("hand-ins")
         assert (points(), page("41").exists()) == (["", "", ""], False)
         grade("in")
         assert points() == ["2", "", ""]
@@ -441,6 +441,7 @@ class TestOverrides:
     def test_a_row_that_may_hide_a_file_is_listed(self, grade, row, expected, warning):
         grade("in")
         override(row.replace("FILE", stored()[0].name))
+        grade("in")  # this run lists the changed grade too
         listed = attention(grade("in"))
         assert (points()[0], bool(listed), warning in listed) == (expected, bool(warning), True)
 
@@ -465,14 +466,14 @@ class TestVersions:
             hand_in("in", "41", code)
             output = grade("in")
         assert ("unknown which is the last" in output, points()[0]) == (True, "")
-        assert [output.count(file.name) for file in stored()] == [1, 1]
+        assert [output.count(file.name) for file in stored()] == [2, 2]  # as a change, and a hold
         override("nobody,5,,,sheet-5-41.ipynb,Which one?")
         assert "2 files are called sheet-5-41.ipynb" in grade("in", code=2)
         override("41,5,,2,,Whichever")
         assert "sets the points in place of" in attention(grade("in"))
         (first,) = (file for file in stored() if b"worth 2" in file.read_bytes())
         override(f"nobody,5,,,{first},An earlier version")
-        assert "Nothing needs your attention" in grade("in")
+        assert "had 2 of 15, and now has 1 of 15" in grade("in")
         assert points()[0] == "1"
 
     @pytest.mark.parametrize("order", ["aba", "bab", "ba", "cab"])

@@ -2,7 +2,6 @@
 
 import itertools
 import json
-import tarfile
 from contextlib import suppress
 from pathlib import Path
 
@@ -106,21 +105,3 @@ def test_a_new_key_leaves_no_unedited_page_of_the_old_one(
     assert make("old", "--force") == 0
     assert f"Kept {page}" in capsys.readouterr().out
     assert page.read_text("utf-8") == "My notes"
-
-
-def test_a_ledger_of_the_first_format_gains_an_encoding_and_loses_nothing(tmp_path):
-    with tarfile.open(Path(__file__).parents[2] / "stored/files/course-1.tar.xz") as archive:
-        for name in (LEDGER_FILE, "course.key"):
-            (tmp_path / name).write_bytes(archive.extractfile(f"./{name}").read())
-    key, ledger = str(tmp_path / "course.key"), tmp_path / LEDGER_FILE
-    before = json.loads(ledger.read_bytes())
-    assert (before["format"], outputs.recorded_encoding(key)) == (1, None)
-
-    outputs.record_encoding(key, "gbk")
-    after = json.loads(ledger.read_bytes())
-    assert after == before | {"format": 2, "encodings": after["encodings"]}
-    assert (outputs.recorded_encoding(key), outputs.handed_out_edition(key, "5")) == ("gbk", 1)
-
-    ledger.write_text(json.dumps(after | {"format": 3}), encoding="utf-8")
-    with pytest.raises(ValueError, match="from a later release"):
-        outputs.recorded_encoding(key)

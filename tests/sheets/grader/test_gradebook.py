@@ -4,7 +4,7 @@ import csv
 
 import pytest
 
-from redislab.sheets.grader.gradebook import Kept, export
+from redislab.sheets.grader.gradebook import Mismatch, export
 from redislab.sheets.roster.classlist import ClassListError, read_roster
 
 CANVAS_EXPORT = """\
@@ -23,18 +23,18 @@ Max,Roy,,max@example.edu,2.00,-,-,1790000000
 """
 MOODLE_WORKSHEET = """\
 Identifier,Full name,Email address,Status,Grade,Maximum Grade,Grade can be changed,\
-Online text,Last modified (grade),Feedback comments
-Participant 5,Ida Lund,ida@example.edu,Submitted,,100.00,No,hello,-,old remark
-Participant 6,Max Roy,max@example.edu,No submission,,100.00,Yes,,-,
+Last modified (submission),Online text,Last modified (grade),Feedback comments
+Participant 5,Ida Lund,ida@example.edu,Submitted,,100.00,No,1 May 2026 9:30,hello,-,old remark
+Participant 6,Max Roy,max@example.edu,No submission,,100.00,Yes,-,,-,
 """
 
 
 def exported(tmp_path, text, points, item="Sheet 3", **options):
-    """Export a 25-point sheet; return the lines of the file and the joined notes."""
+    """Export a 25-point sheet; return the lines of the file and the notes and warnings."""
     path = tmp_path / "class.csv"
     path.write_text(text, encoding="utf-8")
     result = export(read_roster(path), item, 25, points, **options)
-    return result.data.decode().splitlines(), " ".join(result.notes)
+    return result.data.decode().splitlines(), " ".join([*result.notes, *result.warnings])
 
 
 def test_canvas_gets_one_assignment_scaled_to_its_points_possible(tmp_path):
@@ -68,7 +68,7 @@ CELLS = {
 HEADS = {
     "canvas": "Student,ID,Section,Sheet 3 (8)\nIda,501,A,",
     "moodle": "First name,Last name,Email address,Assignment: Sheet 3 (Real)\nI,L,i@x.edu,",
-    "worksheet": "Identifier,Maximum Grade,Last modified (grade),Grade\nParticipant 5,25,-,",
+    "worksheet": "Identifier,Status,Grade,Maximum,Last modified (grade)\nParticipant 5,Draft,",
     "blackboard": "Last Name,Username,Sheet 3 [Total Pts: 25 Score] |41\nLund,ilund,",
 }
 
@@ -78,7 +78,8 @@ HEADS = {
 def test_which_cells_change(tmp_path, platform, outcomes):
     path = tmp_path / "class.csv"
     for cell in CELLS[outcomes]:
-        path.write_text(f'{HEADS[platform]}"{cell}"\n', encoding="utf-8")
+        rest, at = (",25,-", 2) if platform == "worksheet" else ("", -1)
+        path.write_text(f'{HEADS[platform]}"{cell}"{rest}\n', encoding="utf-8")
         roster = read_roster(path)
         (ida,) = roster.students
         runs = [
@@ -90,16 +91,19 @@ def test_which_cells_change(tmp_path, platform, outcomes):
         for (points, options), outcome in zip(runs, [*outcomes, "same"], strict=True):
             result = export(roster, "Sheet 3", 25, {ida.id: points}, **options)
             rows = list(csv.reader(result.data.decode().splitlines()))[1:]
-            assert [row[-1] for row in rows] == [str(points)] * (outcome == "filled"), cell
-            assert result.kept == ({ida: Kept(cell, str(points))} if outcome == "listed" else {})
+            assert [row[at] for row in rows] == [str(points)] * (outcome == "filled"), cell
+            mismatch = {ida: Mismatch(cell, str(points))}
+            assert result.kept == (mismatch if outcome == "listed" else {})
+            is_replaced = outcome == "filled" and outcomes[0] != "filled"
+            assert result.replaced == (mismatch if is_replaced else {})
 
 
 def test_a_cell_is_compared_and_listed_on_the_gradebooks_scale(tmp_path):
     (path := tmp_path / "class.csv").write_text(CANVAS_EXPORT, encoding="utf-8")
     kept = [export(read_roster(path), "Sheet 3", 25, {"502": x}).kept for x in (3.5, 7)]
-    assert [list(each.values()) for each in kept] == [[], [Kept("7.00", "14")]]
-    _, notes = exported(tmp_path, CANVAS_EXPORT, {"502": 7}, replace_grades=True)
-    assert "502 (7.00 -> 14)" in notes
+    assert [list(each.values()) for each in kept] == [[], [Mismatch("7.00", "14")]]
+    result = export(read_roster(path), "Sheet 3", 25, {"502": 7}, replace_grades=True)
+    assert list(result.replaced.values()) == [Mismatch("7.00", "14")]
 
 
 def test_a_plain_table_repeats_the_cells_that_stay(tmp_path):
@@ -136,11 +140,34 @@ def test_a_moodle_worksheet_is_scaled_and_carries_no_old_feedback(tmp_path):
     assert lines == [
         (
             "Identifier,Full name,Email address,Status,Grade,Maximum Grade,Grade can be changed,"
-            "Last modified (grade)"
+            "Last modified (submission),Last modified (grade)"
         ),
-        "Participant 5,Ida Lund,ida@example.edu,Submitted,74,100.00,No,-",
+        "Participant 5,Ida Lund,ida@example.edu,Submitted,74,100.00,No,1 May 2026 9:30,-",
     ]
-    assert "locked or overridden: ida@example.edu." in notes
+    assert '"Grade can be changed" says "No" for: ida@example.edu.' in notes
+
+
+@pytest.mark.parametrize(
+    ("cells", "locked"),
+    [
+        (["否", "是的", "是的"], "a@x.cn"),
+        (["否", "否", "是的"], "a@x.cn, b@x.cn"),
+        (["否", "否", "否"], "a@x.cn, b@x.cn, c@x.cn"),
+        (["是的", "是的", "是的"], ""),
+        (["Kyllä", "Ei", "Kyllä"], "b@x.cn"),
+    ],
+)
+def test_a_worksheet_in_any_language_is_scaled_and_names_the_locked_grades(tmp_path, cells, locked):
+    rows = ["标识符,全名,Email,状态,分,满分,可改,修改(提交),文本,修改(评分),评语"]
+    for number, (name, cell) in enumerate(zip("abc", cells, strict=True), 501):
+        rows.append(f"参与人{number},王{name},{name}@x.cn,已提交,,100.00,{cell},-,你好,-,很好")
+    (path := tmp_path / "class.csv").write_text("\n".join(rows), encoding="utf-8")
+    roster = read_roster(path)
+    result = export(roster, "Sheet 3", 25, {each.id: 18.5 for each in roster.students})
+    first = result.data.decode().splitlines()[1]
+    assert first == f"参与人501,王a,a@x.cn,已提交,74,100.00,{cells[0]},-,-"
+    listed = [each.partition(" for: ")[2] for each in result.warnings]
+    assert listed == [f"{locked}."] * bool(locked)
 
 
 @pytest.mark.parametrize(
@@ -170,6 +197,12 @@ def test_a_german_worksheet_with_decimal_commas_is_filled(tmp_path):
     text = "ID;Bewertung;Bestwertung;Zuletzt geändert (Bewertung)\nTeilnehmer/in5;;10,00;-\n"
     lines, _ = exported(tmp_path, text, {"Teilnehmer/in5": 12.5})
     assert lines[1] == 'Teilnehmer/in5,5,"10,00",-'
+
+
+def test_a_worksheet_keeps_a_line_break_in_a_heading_and_may_have_urdus_decimal_mark(tmp_path):
+    text = 'Identifier,Grade,Maximum,"Last modified \n(grade)"\nParticipant 5,,10\u06d400,-\n'
+    lines, _ = exported(tmp_path, text, {"Participant 5": 12.5})
+    assert lines == [*text.splitlines()[:2], "Participant 5,5,10\u06d400,-"]
 
 
 def test_blackboard_keeps_the_column_id_and_quotes_every_cell(tmp_path):
@@ -213,7 +246,7 @@ def test_a_name_never_becomes_a_formula(tmp_path, text):
         (CANVAS_EXPORT, "Sheet 9", 'no column "Sheet 9"'),
         (CANVAS_EXPORT, "ID", "cannot take points"),
         (CANVAS_EXPORT, "Final Score", "cannot take points"),
-        (MOODLE_WORKSHEET.replace("Maximum Grade", "Scale"), None, "graded with a scale"),
+        (MOODLE_WORKSHEET.replace("100.00", '"Fail\nPass"'), None, "graded with a scale"),
     ],
     ids=["ambiguous", "missing", "identity", "computed", "scale"],
 )

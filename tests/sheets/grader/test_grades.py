@@ -46,11 +46,26 @@ def test_held_grade_is_not_exported_as_zero_and_remarks_stay_private():
     copier = Grade(Student("1"), "1", 3, marks).held_for("copied from Ada")
     unreadable = Grade(Student("2"), "1", 3).held_for("damaged")
     assert table([copier, unreadable]).splitlines()[1:] == [
-        "1,,1,2,3,2,,NEEDS REVIEW: copied from Ada",
-        "2,,1,,3,,,NEEDS REVIEW: damaged",
+        "1,,1,2,3,2,,,NEEDS REVIEW: copied from Ada",
+        "2,,1,,3,,,,NEEDS REVIEW: damaged",
     ]
     assert table([copier], plain=True).splitlines()[1].startswith("1,,1,,3,,")
     assert "Ada" not in page(copier)
+
+
+def test_lateness_stays_text_and_leaves_the_last_columns_in_place():
+    grades = [Grade(Student("1"), sheet, 3, file="x.ipynb") for sheet in "12"]
+    assert table(grades, {("2", Student("1")): "=late"}).splitlines() == [
+        "student,name,sheet,points,of,late,file,notes",
+        "1,,1,0,3,,x.ipynb,",
+        '1,,2,0,3,"=""=late""",x.ipynb,',
+    ]
+
+
+def test_late_students_are_counted():
+    batch, grades = small_class()
+    batch.late[Student("bo")] = "2 hours late"
+    assert "1 student handed in late: bo." in summary([Outcome(batch, grades)], "x.csv")
 
 
 def test_results_per_question_count_only_graded_notebooks():

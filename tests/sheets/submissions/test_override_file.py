@@ -6,6 +6,7 @@ from pathlib import Path
 import openpyxl
 import pytest
 
+from redislab.sheets.course.settings import Settings
 from redislab.sheets.roster.table import TableError
 from redislab.sheets.submissions.override_file import find_overrides, read_overrides
 
@@ -49,7 +50,8 @@ def cells_in(path):
 )
 def test_the_file_is_found_and_read_in_any_form(name, lines):
     save(name, *lines)
-    assert cells_in(find_overrides(None)) == [ROW]
+    (path,), warnings = find_overrides(Settings(Path(), ""))
+    assert (cells_in(path), warnings) == ([ROW], [])
 
 
 def test_a_file_and_a_reason_stay_as_typed():
@@ -72,19 +74,6 @@ def test_a_file_and_a_reason_stay_as_typed():
 def test_what_could_be_misread_is_refused(lines, problem):
     with pytest.raises(TableError, match=problem):
         read_overrides(save("o.csv", *lines))
-
-
-def test_rival_files_are_not_chosen_between():
-    assert find_overrides(None) is None
-    named, _ = save("overrides.csv", HEADINGS), save("overrides.xlsx", HEADINGS, ROW)
-    with pytest.raises(TableError, match=r"both overrides\.csv and overrides\.xlsx"):
-        find_overrides(None)
-    assert find_overrides(named) == named
-    Path("key").mkdir()
-    named.rename("key/overrides.csv")
-    assert find_overrides(None, Path.cwd()) == Path("overrides.xlsx")
-    with pytest.raises(TableError, match=r"and key/overrides\.csv"):
-        find_overrides(None, Path("key"))
 
 
 def test_rival_worksheets_are_not_chosen_between():

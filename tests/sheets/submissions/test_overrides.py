@@ -32,8 +32,8 @@ SUBMITTED_FILES = {
 def overrides_of(folder, *rows):
     """Write these rows to `overrides.csv` and return the parsed overrides."""
     path = folder / "overrides.csv"
-    path.write_text("\n".join([",".join([*COLUMNS, "add"]), *rows]), encoding="utf-8")
-    return Overrides(path, ROSTER)
+    path.write_text("\n".join([",".join(COLUMNS), *rows]), encoding="utf-8")
+    return Overrides(path, students=ROSTER)
 
 
 @pytest.mark.parametrize(
@@ -77,7 +77,6 @@ def test_overrides_decide_grades(tmp_path, rows, expected):
         ("42,5,,99,,Why", "99 points exceed"),
         ("42,5,1,9,,Why", "9 points exceed"),
         ("42,5,77,1,,Why", "there is no question '77'"),
-        ("41,5,remapped,2,,Why", "row 2 already sets these points"),
         ("42,5,,,x.ipynb,Why", "3 files are called x.ipynb"),
     ],
 )
@@ -99,7 +98,7 @@ def test_overrides_are_read_in_spreadsheet_encodings_and_separators(tmp_path, en
     text = 'Reason;Points;Sheet;Student\r\nMündlich;7,5;Sheet 5;"=""0041"""\r\n'
     path = tmp_path / "o.csv"
     path.write_bytes(text.replace(";", separator).encode(encoding))
-    (row,) = Overrides(path, ROSTER).rows
+    (row,) = Overrides(path, students=ROSTER).rows
     assert (row.student, row.sheet, row.points, row.reason) == ("0041", "5", 7.5, "Mündlich")
 
 
@@ -119,7 +118,7 @@ def test_a_misspelled_heading_is_refused(tmp_path):
     path = tmp_path / "o.csv"
     path.write_text("student,sheet,qestion,points,reason\n42,5,1,2,Why\n", encoding="utf-8")
     with pytest.raises(TableError, match='column "question"'):
-        Overrides(path, ROSTER)
+        Overrides(path, students=ROSTER)
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,84 @@
+"""What a course remembers besides its files, so that no option has to be repeated.
+
+    hand-ins/settings/course.json              the tables' encoding, and the like
+    hand-ins/settings/sheet-3-KEY_ID.json      the edition that was handed out, and the like
+
+They are in `hand-ins` because that is what an instructor backs up.
+"""
+
+import json
+from pathlib import Path
+from typing import Any, Self
+
+from redislab.sheets.course import privacy
+from redislab.sheets.course.course_key import key_file, key_fingerprint, load_key
+from redislab.sheets.course.outputs import settings_in_ledger
+
+HAND_INS = "hand-ins"
+FOLDER = "settings"
+FORMAT_VERSION = 1
+"""The format version of a file of settings."""
+
+
+class Settings:
+    """The settings of the course in the folder `home`, and of each sheet that a key has made.
+
+    Args:
+        home: The folder of the key.
+        key_id: The key's `key_fingerprint`.
+        ledger_folder: Where version 3.0 and earlier ones kept their settings, if not in `home`.
+
+    Attributes:
+        folder: The folder of the files.
+    """
+
+    def __init__(self, home: Path, key_id: str, ledger_folder: Path | None = None) -> None:
+        self.home, self.key_id = home, key_id
+        self.folder = home / HAND_INS / FOLDER
+        self._old = settings_in_ledger(ledger_folder or home, key_id)
+
+    @classmethod
+    def of(cls, key_option: str | None) -> Self:
+        """Return the settings of the course that `--key` names, which may have no key yet."""
+        if file := key_file(key_option):
+            key, _ = load_key(key_option, may_create=False)
+            return cls(file.parent, key_fingerprint(key), file.resolve().parent)
+        return cls(Path(), key_fingerprint((key_option or "").strip()))
+
+    def sheets(self) -> list[str]:
+        """Return the sheets that have settings."""
+        end = f"-{self.key_id}.json"
+        names = (path.name.removeprefix("sheet-") for path in self.folder.glob(f"sheet-*{end}"))
+        return sorted({*(name.removesuffix(end) for name in names), *filter(None, self._old)})
+
+    def read(self, sheet: str = "") -> dict[str, Any]:
+        """Return the settings of a sheet, or else those of the whole course.
+
+        Raises:
+            ValueError: Their file is damaged, or from a later release.
+        """
+        path = self._path(sheet)
+        if not path.exists():
+            return dict(self._old.get(sheet, {}))
+        try:
+            values: dict[str, Any] = json.loads(path.read_bytes())
+            if values.pop("format") <= FORMAT_VERSION:
+                return values
+        except ValueError, LookupError, TypeError, AttributeError:
+            raise ValueError(f"{path} is damaged: restore it from a backup, or delete it") from None
+        raise ValueError(f"{path} is from a later release: upgrade redislab")
+
+    def update(self, sheet: str = "", **changes: object) -> None:
+        """Change settings, and remove those that are None. Those of the ledger are carried over."""
+        for each in dict.fromkeys([sheet, *self._old]):
+            path, old = self._path(each), self.read(each)
+            new = (old | changes) if each == sheet else old
+            new = {name: value for name, value in new.items() if value is not None}
+            if new != (old if path.exists() else {}):
+                privacy.require_ignored([self.folder.parent])
+                privacy.make_private_folder(self.folder.parent)
+                text = json.dumps({"format": FORMAT_VERSION, **new}, indent=1)
+                privacy.replace_file(path, f"{text}\n".encode())
+
+    def _path(self, sheet: str) -> Path:
+        return self.folder / (f"sheet-{sheet}-{self.key_id}.json" if sheet else "course.json")
