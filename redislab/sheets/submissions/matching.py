@@ -382,9 +382,9 @@ class _Matcher:
         uploads = [each for each in given if each.work.sheet == sheet]
         # All that is new in a later download may be a few students' wrong sheets.
         senders = {each.sender.account for each in given}
-        known = {x.sender.account for x in every if x.file.work and x.file.work.sheet == sheet}
+        known = {each.sender.account for each in every if each.file.stored}
         is_few = "" not in senders and 2 * len(senders) <= len(known - {""}) + 1
-        if given and not uploads and not is_few:
+        if any(not each.file.stored for each in given) and not uploads and not is_few:
             found = ", ".join(sorted({each.work.sheet for each in given}))
             return f"no notebook is sheet {sheet}; the hand-ins have sheet {found}"
         checked = [

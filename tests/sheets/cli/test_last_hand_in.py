@@ -265,3 +265,11 @@ def test_a_pdf_beside_a_dropped_notebook_holds_nothing(grade, platform):
     late.rename(Path("hand-ins/sheet-5/dropped", late.name))
     assert grade()[0] == 2
     assert grade(download(platform, 3, FINAL | UNGRADABLE["PDF"], uploaded=2))[0] == 2
+
+
+def test_another_sheet_that_is_all_that_is_left_stops_no_run(grade):
+    for day, files in enumerate([DRAFT, UNGRADABLE["another sheet"]], 1):
+        Path("all.zip").write_bytes(zipped(attempt("Canvas", "41", day, files), day))
+        grade("all.zip")
+    stored(2).unlink()
+    assert grade()[0] is None
