@@ -150,7 +150,7 @@ def _example_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
         if len(grade.candidates) > 1:
             versions.update(grade.candidates)
             for name in [each for each in grade.candidates if each in batch.strays]:
-                yield NO_STUDENT, batch.sheet, "", "", name, "Unreadable"
+                yield NO_STUDENT, batch.sheet, "", "", name, "No notebook to grade"
         elif grade.candidates:
             questions, number = _undecided(grade), ""
             if "" not in questions:
