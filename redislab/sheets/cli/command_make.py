@@ -105,6 +105,7 @@ def _remember(options: Options, chosen: CatalogEntry, roster: Roster | None) -> 
         if options.encoding:
             settings.update(encoding=options.encoding)
         if roster is not None or isinstance(chosen, OwnSheet):
+            settings.note_seen(())  # so that it inherits none from a folder that is copied in
             columns = dict.fromkeys(COLUMN_OPTIONS if roster else ())
             settings.update(
                 chosen.name, **columns | decisions_in(options, roster) | {"edition": edition}

@@ -155,7 +155,8 @@ def _example_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
             questions, number = _undecided(grade), ""
             if "" not in questions:
                 number = str([mark.question for mark in grade.marks].index(questions[0]) + 1)
-            yield grade.student.id, batch.sheet, number, "POINTS", grade.candidates[0], "REASON"
+            file = "" if grade.student in batch.outdated else grade.candidates[0]
+            yield grade.student.id, batch.sheet, number, "POINTS", file, "REASON"
     for name in batch.unmatched:
         if name not in versions:
             yield "STUDENT", batch.sheet, "", "", name, "REASON"

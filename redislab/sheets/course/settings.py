@@ -2,11 +2,14 @@
 
     hand-ins/settings/course.json              the tables' encoding, and the like
     hand-ins/settings/sheet-3-KEY_ID.json      the edition that was handed out, and the like
+    hand-ins/settings/seen-PLACE.json          the decisions that the course has ever had
 
 They are in `hand-ins` because that is what an instructor backs up.
 """
 
+import hashlib
 import json
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Self
 
@@ -60,13 +63,7 @@ class Settings:
         path = self._path(sheet)
         if not path.exists():
             return dict(self._old.get(sheet, {}))
-        try:
-            values: dict[str, Any] = json.loads(path.read_bytes())
-            if values.pop("format") <= FORMAT_VERSION:
-                return values
-        except ValueError, LookupError, TypeError, AttributeError:
-            raise ValueError(f"{path} is damaged: restore it from a backup, or delete it") from None
-        raise ValueError(f"{path} is from a later release: upgrade redislab")
+        return _read(path)
 
     def update(self, sheet: str = "", **changes: object) -> None:
         """Change settings, and remove those that are None. Those of the ledger are carried over."""
@@ -75,10 +72,41 @@ class Settings:
             new = (old | changes) if each == sheet else old
             new = {name: value for name, value in new.items() if value is not None}
             if new != (old if path.exists() else {}):
-                privacy.require_ignored([self.folder.parent])
-                privacy.make_private_folder(self.folder.parent)
-                text = json.dumps({"format": FORMAT_VERSION, **new}, indent=1)
-                privacy.replace_file(path, f"{text}\n".encode())
+                self._write(path, new)
+
+    def seen(self) -> set[str]:
+        """Return the checksums of the decisions that this course has ever had.
+
+        A course that was moved, restored or copied to another place inherits them.
+        """
+        own = self._seen_path()
+        paths = [own] if own.exists() else self.folder.glob("seen-*.json")
+        return {each for path in paths for each in _read(path).get("seen", ())}
+
+    def note_seen(self, checksums: Iterable[str]) -> None:
+        """Add to what `seen` returns."""
+        self._write(self._seen_path(), {"seen": sorted(self.seen().union(checksums))})
+
+    def _seen_path(self) -> Path:
+        """Return a name that `cp -R` from another course doesn't overwrite."""
+        place = hashlib.sha256(bytes(self.home.resolve())).hexdigest()[:12]
+        return self.folder / f"seen-{place}.json"
+
+    def _write(self, path: Path, values: dict[str, Any]) -> None:
+        privacy.require_ignored([self.folder.parent])
+        privacy.make_private_folder(self.folder.parent)
+        text = json.dumps({"format": FORMAT_VERSION, **values}, indent=1)
+        privacy.replace_file(path, f"{text}\n".encode())
 
     def _path(self, sheet: str) -> Path:
         return self.folder / (f"sheet-{sheet}-{self.key_id}.json" if sheet else "course.json")
+
+
+def _read(path: Path) -> dict[str, Any]:
+    try:
+        values: dict[str, Any] = json.loads(path.read_bytes())
+        if values.pop("format") <= FORMAT_VERSION:
+            return values
+    except ValueError, LookupError, TypeError, AttributeError:
+        raise ValueError(f"{path} is damaged: restore it from a backup, or delete it") from None
+    raise ValueError(f"{path} is from a later release: upgrade redislab")

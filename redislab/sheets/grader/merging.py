@@ -37,7 +37,7 @@ def other_course(source: Path, home: Path) -> HandIns | None:
 
 def note_decisions(settings: Settings, rows: Sequence[Override], files: Iterable[File]) -> None:
     """Note the overrides and the moved files that a course has now."""
-    _note(settings, [*_row_ids(rows), *(_place_id(file) for file in files if file.is_placed)])
+    settings.note_seen([*_row_ids(rows), *(_place_id(file) for file in files if file.is_placed)])
 
 
 class Merge:
@@ -68,7 +68,7 @@ class Merge:
         for path, place in theirs.misplaced([*theirs.folders().values()]):
             raise ValueError(f"nothing was merged, because {path} belongs in {place}")
         self._files = {sheet: theirs.read(sheet) for sheet in theirs.folders()}
-        self._they_had = set(self.settings.read().get("seen", ()))
+        self._they_had = self.settings.seen()
         self._we_had: set[str] = set()
 
     def run(
@@ -83,7 +83,7 @@ class Merge:
         ]
         stored = {sheet: self._ours.read(sheet) for sheet in self._files}
         note_decisions(self._our_settings, our_rows, (x for each in stored.values() for x in each))
-        self._we_had = set(self._our_settings.read().get("seen", ()))
+        self._we_had = self._our_settings.seen()
         for sheet in self.settings.sheets():
             values = {x: value for x, value in self.settings.read(sheet).items() if x in _HANDOUT}
             self._our_settings.update(sheet, **values | self._our_settings.read(sheet))
@@ -117,7 +117,7 @@ class Merge:
             elif is_news or (twin.is_placed and _place_id(twin) in self._they_had):
                 self._differs(f"{twin.stored} is {source} in theirs")
         self._ours.copy_origins(sheet, self._theirs)
-        _note(self._our_settings, [_place_id(file) for file in theirs if file.is_placed])
+        self._our_settings.note_seen([_place_id(file) for file in theirs if file.is_placed])
         if added or moved:
             yield f"files of sheet {sheet}: {added} new, {moved} moved or dropped"
 
@@ -148,7 +148,7 @@ class Merge:
             lines = [COLUMNS, *map(_cells, table)]
             _write(path, to_csv(lines, self._separator).encode("utf-8-sig"))
             yield f"overrides: {len(lines) - 1} new, in {path}"
-        _note(self._our_settings, ids)
+        self._our_settings.note_seen(ids)
 
     def _merge_words(self, ours: words.WordsTable, theirs: words.WordsTable) -> Iterator[str]:
         new, ids = {}, []
@@ -164,7 +164,7 @@ class Merge:
         if new:
             _write(ours.path, ours.with_points(new, self._separator))
             yield f"points for answers in words: {len(new)} new, in {ours.path}"
-        _note(self._our_settings, ids)
+        self._our_settings.note_seen(ids)
 
     def _differs(self, text: str) -> None:
         self.warnings.append(f"The merge left yours as it is: {text}.")
@@ -181,10 +181,6 @@ def _cells(row: Override) -> list[object]:
         as_text, (row.student, row.sheet, row.question, file, row.reason)
     )
     return [student, sheet, question, row.points, file, reason, row.add]
-
-
-def _note(settings: Settings, ids: Iterable[str]) -> None:
-    settings.update(seen=sorted({*settings.read().get("seen", ()), *ids}) or None)
 
 
 def _row_ids(rows: Sequence[Override]) -> list[str]:

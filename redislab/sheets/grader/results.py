@@ -173,6 +173,8 @@ def _with_warnings(
             if one.grade.file in named and one.grade.marks == other.grade.marks:
                 named.add(other.grade.file)
         counts, warning = judge_row(row, grade, named, rewritten)
+        if row.file and not row.is_assignment and grade.student in batch.outdated:
+            counts, warning = False, "wasn't used: it is for one file, but there is a later upload"
         if counts:
             rows.append(row)
         if warning:

@@ -72,6 +72,7 @@ class SubmissionBatch:
         files: All files, by name.
         filing: The student whose folder a new file goes into, by `File.key`.
         named: The names of the files that each row of the overrides names, by its label.
+        outdated: The students of whom the platform has a later upload than all of these files.
         tasks: The notebooks to grade, including every version that a student submitted.
         strays: The reason why each remaining file is not graded, by its name.
         flags: Issues with individual students.
@@ -88,6 +89,7 @@ class SubmissionBatch:
     files: dict[str, File] = field(default_factory=dict)
     filing: dict[object, Student] = field(default_factory=dict)
     named: dict[str, list[str]] = field(default_factory=dict)
+    outdated: set[Student] = field(default_factory=set)
     tasks: list[Task] = field(default_factory=list)
     strays: dict[str, str] = field(default_factory=dict)
     flags: list[Flag] = field(default_factory=list)

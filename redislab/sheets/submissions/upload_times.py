@@ -122,6 +122,7 @@ def check_worksheet(
         if text := _hold(entry, downloaded[number], counted[number]):
             batch.flags.append(Flag(student, text, "always"))
         if _is_later(entry, downloaded[number]):  # an override would hide the flag
+            batch.outdated.add(student)
             who = f"{student.id} {student.name}".strip()
             batch.warnings.append(f"Moodle has a later upload of {who}: download the files again.")
         elif counted[number] and entry.has_submission:

@@ -1,19 +1,23 @@
-"""A term with an instructor's own sheet: every run gives the grades of a simple model."""
+"""A term with an instructor's own sheet: every run follows the rules of a simple model."""
 
 import csv
+import io
 import json
+import re
 import shutil
-from contextlib import chdir
+import sys
+from collections import defaultdict
+from contextlib import chdir, redirect_stdout
 from pathlib import Path
+from random import Random
+from typing import NamedTuple
 
 import pytest
-from hypothesis import HealthCheck, Phase, given, settings
-from hypothesis import strategies as st
 
 from redislab.sheets.cli.command import main
 from tests.sheets.own.own_notebooks import answer, check, edit, hidden, text, top, words, write
-from tests.sheets.own.term_model import HELD, WORK, Term
-from tests.sheets.sample_submissions import write_files, zipped
+from tests.sheets.own.term_model import CLASS, HELD, WORK, Row, Term
+from tests.sheets.sample_submissions import moodle_path, notebook_json, write_files, zipped
 from tests.sheets.students import COURSE_KEY
 from tests.tiers import sweep
 
@@ -21,10 +25,40 @@ pytestmark = pytest.mark.end_to_end
 
 NAMES = {"1001": "Ada Lee", "1002": "Ben Roy", "1003": "Cy Kay"}
 SENDERS = ("1001", "1002")  # Cy never hands in
+STEADY = "1002"  # always has a notebook that counts, since the command refuses a class without any
 # A sheet as it was handed out, with a corrected test, and without its last question.
 EDITIONS = {"first": ("x == 1", True), "corrected": ("x in (1, 2)", True), "cut": ("x == 1", False)}
 WORDS = Path("quiz-words.csv")
 HAND_INS = Path("hand-ins")
+DROPPED = HAND_INS / "sheet-quiz" / "dropped"
+BACKUP = ("course.key", "hand-ins", "overrides*", "quiz.ipynb", "quiz-words*")
+TABLES = ("overrides.csv", "overrides-5.csv")
+NAMED_TABLE = f"--overrides {TABLES[1]}"
+ROWS = {
+    "oral": Row("total", 3),
+    "copied": Row("total", 0),
+    "close": Row("question", 2),
+    "late": Row("add", -1),
+    "canceled": Row("question", 3),
+    "bonus": Row("add", 1),
+}
+PLATFORMS = ("Canvas", "Blackboard", "Moodle")
+UNGRADED = {"PDF": ".pdf", "HTML": ".html", "damaged": ".ipynb", "other sheet": ".ipynb"}
+STATUSES = {
+    "submitted": "Submitted for grading",
+    "draft": "Draft (not submitted)",
+    "removed": "No submission",
+}
+# The steps that put another one to the test, and so follow it more often.
+SEQUELS = {
+    "drop": {"move_back", "repeat", "merge", "share"},
+    "move_back": {"repeat", "merge"},
+    "delete": {"repeat", "merge"},
+    "share": {"move_back", "drop"},
+    "override_file": {"upload", "download"},
+    "merge": {"merge", "move_back", "restore", "take_back"},
+}
+STEPS = 10  # the zip files' days allow up to 13
 
 
 def write_questions(edition):
@@ -91,9 +125,9 @@ def save(path, rows, encoding="utf-8", **dialect):
         writer.writerows(rows)
 
 
-def override(*rows):
+def override(*rows, path="overrides.csv"):
     text = "\n".join(["student,sheet,question,points,file,reason,add", *rows])
-    Path("overrides.csv").write_text(text, "utf-8")
+    Path(path).write_text(text, "utf-8")
 
 
 def result():
@@ -104,71 +138,226 @@ def result():
     ]
 
 
+def login(student):
+    return "".join(reversed(NAMES[student].lower().split()))
+
+
 def file_name(student, attempt):
     """Return the name that Canvas gives an upload, or that of a file without a platform."""
-    login = "".join(reversed(NAMES[student].lower().split()))
     if not attempt:
         return f"sheet-quiz-{student}.ipynb"
-    return f"{login}_{student}_{70000 + attempt}_x-{attempt}.ipynb"
+    return f"{login(student)}_{student}_{70000 + attempt}_x-{attempt}.ipynb"
+
+
+class Platform:
+    """Keeps the students' attempts, and the download that it offered after each of them."""
+
+    def __init__(self, name, notebooks):
+        self.name, self.contents = name, dict(notebooks)
+        self.attempts, self.downloads = [], []
+
+    def upload(self, student, work, extra):
+        number = len(self.attempts) + 1
+        if self.name != "Moodle" and extra in {"draft", "removed"}:
+            extra = ""
+        names = {work if work in WORK else f"{work} {number}": "x" + UNGRADED.get(work, ".ipynb")}
+        if extra == "with a PDF":
+            names[f"printout {number}"] = "printout.pdf"
+        for content in names.keys() - WORK.keys():
+            data = f"{student}: {content}".encode()
+            if content.startswith("other sheet"):
+                data = notebook_json(student, f"# {content}")
+            self.contents[student, content] = data
+        status = extra if extra in STATUSES else "submitted"
+        self.attempts.append(Attempt(student, number, status, {} if extra == "removed" else names))
+        self.downloads.append([*(self.attempts if self.name == "Blackboard" else self.last())])
+
+    def last(self):
+        return {each.student: each for each in self.attempts}.values()
+
+    def zip_file(self, at):
+        files = {}
+        for attempt in self.downloads[at]:
+            for place, (content, name) in enumerate(attempt.names.items()):
+                files[self._path(attempt, place, name)] = self.contents[attempt.student, content]
+            if self.name == "Blackboard":
+                start = self._path(attempt, 0, "")
+                files[start.removesuffix("_") + ".txt"] = receipt(attempt, start)
+        return zipped(files, day=2 * (at + 1) + 1)  # the day after the last upload
+
+    def _path(self, attempt, place, name):
+        student, number = attempt.student, attempt.number
+        if self.name == "Moodle":
+            return moodle_path(NAMES[student], int(student) - 500, name)
+        if self.name == "Blackboard":
+            return f"Quiz_{student}_attempt_2026-05-{2 * number:02}-09-30-00_{name}"
+        name = name.replace(".", f"-{number}.")
+        return f"{login(student)}_{student}_{70000 + 10 * number + place}_{name}"
+
+    def export(self, term):
+        """Write a fresh class list."""
+        if self.name != "Moodle":
+            export(term.cells)
+            return
+        term.worksheet = {each.student: (each.number, each.status) for each in self.last()}
+        rows = []
+        for student, name in NAMES.items():
+            number, status = term.worksheet.get(student, (0, "removed"))
+            time = "-" if status == "removed" else f"{2 * number} May 2026, 9:30 AM"
+            rows.append(
+                {
+                    "Identifier": f"Participant {int(student) - 500}",
+                    "Full name": name,
+                    "ID number": student,
+                    "Status": STATUSES[status],
+                    "Grade": term.cells.get(student, ""),
+                    "Maximum Grade": term.maximum,
+                    "Grade can be changed": "Yes",
+                    "Last modified (submission)": time,
+                    "Last modified (grade)": "-",
+                }
+            )
+        save("class.csv", rows)
+
+    def imported(self, cells):
+        """Return the gradebook's cells after an import of the last run's file."""
+        student, grade = ("ID number", "Grade") if self.name == "Moodle" else ("ID", "quiz")
+        return cells | {row[student]: row[grade] for row in rows_of("i.csv")}
+
+
+class Attempt(NamedTuple):
+    student: str
+    number: int
+    status: str
+    names: dict[str, str]  # of its files, by their content
+
+
+def receipt(attempt, start):
+    """Return the note that Blackboard adds to an attempt whose files' names have this start."""
+    lines = [f"Name: {NAMES[attempt.student]} ({attempt.student})", "Assignment: Quiz", "Files:"]
+    for name in attempt.names.values():
+        lines += [f"\tOriginal filename: {name}", f"\tFilename: {start}{name}"]
+    return "\n".join(lines).encode()
 
 
 class Instructor:
     """Does each step of a term both to the course in the current folder and to the model."""
 
-    def __init__(self, notebooks, assistant):
-        self.notebooks, self.assistant = notebooks, assistant
-        self.term, self.assistants_term = Term(), Term()
-        self.downloads, self.rows = [], {}
+    def __init__(self, platform, folder, assistant=None):
+        self.platform, self.folder, self.assistant = platform, folder, assistant
+        self.term, self.options = Term(), []
+        self.tables = defaultdict(dict)
 
-    def download(self, uploads, runs=1):
-        self.downloads.append(uploads)
-        for start in range(min(runs, len(uploads))):
-            self._give(self.term, dict([*uploads.items()][start::runs]))
+    def upload(self, student, work, extra):
+        if student == STEADY:
+            work, extra = work if work in WORK else "silent", "" if extra == "removed" else extra
+        self.platform.upload(student, work, extra)
+
+    def download(self, *upload):
+        """Pass the newest download, which may have a new upload."""
+        if upload:
+            self.upload(*upload)
+        self.repeat(-1)
 
     def repeat(self, number):
-        self._give(self.term, self.downloads[number % len(self.downloads)])
+        """Pass any of the downloads, even one that is older than the last one."""
+        at = number % len(self.platform.downloads)
+        self.platform.export(self.term)
+        for attempt in self.platform.downloads[at]:
+            for content in attempt.names:
+                self.term.receive((attempt.student, content), attempt.number)
+        Path("../download.zip").write_bytes(self.platform.zip_file(at))
+        self.grade("../download.zip")
 
-    def _give(self, term, uploads):
-        files = {file_name(*x): self.notebooks[x[0], work] for x, work in uploads.items()}
-        Path("download.zip").write_bytes(zipped(files))
-        run("download.zip")
-        for (student, attempt), work in uploads.items():
-            term.receive(student, work, attempt)
+    def email(self, student, work):
+        path = Path("..", file_name(student, 0))
+        path.write_bytes(self.platform.contents[student, work])
+        self.term.receive((student, work), 0)
+        self.grade(str(path))
 
     def _copies(self, file):
-        found = sorted(HAND_INS.rglob("*.ipynb"))
-        return [path for path in found if path.read_bytes() == self.notebooks[file]]
+        found = sorted(x for x in DROPPED.parent.rglob("*") if x.is_file())
+        return [path for path in found if path.read_bytes() == self.platform.contents[file]]
 
-    def _pick(self, number):
-        return sorted(self.term.files)[number % len(self.term.files)]
+    def _pick(self, files, number):
+        """Return one of the files, if there are any. The newest comes first."""
+        newest = sorted(sorted(files), key=lambda file: -max(self.term.attempts[file]))
+        return newest[number % len(newest) :][:1] if newest else []
+
+    def _removable(self):
+        return {file for file in self.term.files - self.term.dropped if file[0] != STEADY}
+
+    def drop(self, number):
+        for file in self._pick(self._removable(), number):
+            DROPPED.mkdir(exist_ok=True)
+            self._copies(file)[0].move_into(DROPPED)  # and so every other copy
+            self.term.dropped.add(file)
+
+    def move_back(self, number):
+        for file in self._pick(self.term.dropped, number):
+            folder = DROPPED.with_name(f"{file[0]} {NAMES[file[0]]}")
+            folder.mkdir(exist_ok=True)
+            for path in self._copies(file):
+                if path.is_relative_to(DROPPED):
+                    path.move_into(folder)
+            self.term.dropped.remove(file)
 
     def delete(self, number):
-        if len(self.term.files) > 1:
-            self.term.files.remove(file := self._pick(number))
+        # A file that comes back may have another name, so one that a row names stays.
+        named = {(x, row.work) for rows in self.term.tables.values() for x, row in rows.items()}
+        for file in self._pick(self._removable() - named, number):
+            self.term.files.remove(file)
             for path in self._copies(file):
                 path.unlink()
 
-    def back_up(self):
-        shutil.copytree(HAND_INS, self.assistant / HAND_INS, dirs_exist_ok=True)
-        self.assistants_term.merge(self.term)
+    def override(self, table, student, kind):
+        self._decide(table, student, ROWS[kind])
 
-    def merge(self, uploads):
-        with chdir(self.assistant):
-            self._give(self.assistants_term, uploads)
-        shutil.copytree(self.assistant / HAND_INS, HAND_INS, dirs_exist_ok=True)
-        self.term.merge(self.assistants_term)
+    def override_file(self, table, number):
+        notebooks = {file for file in self.term.files - self.term.dropped if file[1] in WORK}
+        for file in self._pick(notebooks, number):
+            self._decide(table, file[0], Row("total", 1, file[1]), self._copies(file)[0])
 
-    def override(self, student, kind):
-        row = {"total": ",3,,Oral", "question": "1,2,,Close", "late": ",,,Late,-1"}[kind]
-        self._decide(student, row, kind)
+    def _decide(self, table, student, row, file=""):
+        if self.assistant is None and student in self.tables[table]:
+            return  # the rules don't say whether a second merge takes back an assistant's row
+        points, add = ("", row.points) if row.action == "add" else (row.points, "")
+        question = "1" * (row.action == "question")
+        reason = f"{self.folder.name} {table}: {row.action} {row.points}"  # no two are alike
+        self.tables[table][student] = f"{student},quiz,{question},{points},{file},{reason},{add}"
+        self.term.tables[table][student] = row
+        override(*self.tables[table].values(), path=table)
 
-    def override_file(self, number):
-        student, work = file = self._pick(number)
-        self._decide(student, f",1,{self._copies(file)[0]},This one", work)
+    def take_back(self, number):
+        rows = [(table, student) for table in self.tables for student in self.tables[table]]
+        if rows:
+            table, student = rows[number % len(rows)]
+            del self.tables[table][student], self.term.tables[table][student]
+            override(*self.tables[table].values(), path=table)
 
-    def _decide(self, student, row, meaning):
-        self.rows[student], self.term.overrides[student] = row, meaning
-        override(*(f"{each},quiz,{cells}" for each, cells in self.rows.items()))
+    def share(self):
+        shutil.copytree(HAND_INS, self.assistant.folder / HAND_INS, dirs_exist_ok=True)
+        self.assistant.term.copy_hand_ins(self.term)
+
+    def merge(self, how, *steps):
+        """Let the assistant grade the newest download and take some steps, and merge her work."""
+        theirs = self.assistant
+        with chdir(theirs.folder):
+            theirs.download()
+            for method, *arguments in steps:
+                getattr(theirs, method)(*arguments)
+        if how == "cp -R":
+            shutil.copytree(theirs.folder / HAND_INS, HAND_INS, dirs_exist_ok=True)
+            self.term.copy_hand_ins(theirs.term)
+        else:
+            self.term.merge(theirs.term)
+            self.grade(f"../{theirs.folder.name}")
+
+    def restore(self):
+        """Lose all that isn't in the backup that the page names."""
+        for path in Path().iterdir():
+            if not any(map(path.match, BACKUP)):
+                shutil.rmtree(path) if path.is_dir() else path.unlink()
 
     def questions(self, edition):
         write_questions(edition)
@@ -182,69 +371,127 @@ class Instructor:
             save(WORDS, table)
 
     def import_grades(self):
-        self.term.cells = dict(zip(NAMES, (row["quiz"] for row in rows_of("i.csv")), strict=True))
-        export(self.term.cells)
+        if Path("i.csv").exists():
+            self.term.cells = self.platform.imported(self.term.cells)
 
     def type_cell(self, student, cell):
         self.term.cells[student] = cell
-        export(self.term.cells)
 
-    def check(self, options):
-        run(*options)
-        found = [
-            (HELD if "NEEDS REVIEW" in row["notes"] else row["points"], cell["quiz"])
-            for row, cell in zip(rows_of("g.csv"), rows_of("i.csv"), strict=True)
-        ]
-        assert found == [self.term.expected(student, options) for student in NAMES]
+    def next_run(self, *options):
+        self.options = options
+
+    def grade(self, *source):
+        """Run the command, and judge what it writes and says by the model."""
+        term, options = self.term, self.options
+        self.platform.export(term)
+        term.choose(options)
+        if "--overrides" in options:  # as version 3.0 needed it for a further table
+            at = options.index("--overrides")
+            options = options if Path(options[at + 1]).exists() else options[:at]
+        with redirect_stdout(io.StringIO()) as output:
+            run(*source, *options)
+        sys.stdout.write(output.getvalue())
+        cells, found = self.platform.imported(term.cells), {}
+        for student, row in zip(NAMES, rows_of("g.csv"), strict=True):
+            grade = HELD if "NEEDS REVIEW" in row["notes"] else row["points"]
+            found[student] = grade, cells.get(student, "")
+            assert found[student] in term.expected(student, options), f"{student}'s grade is wrong"
+        _, closing = output.getvalue().split("The hand-ins are in")
+        for student, old, new in term.changes(found):
+            now = {HELD: "a grade that needs review", "": "no grade"}.get(new, rf"{new} of \d")
+            assert shows(closing, student, rf"had {old} of \d, and now has {now}: \S.*")
+        for student, old, new in term.replacements(found):
+            assert shows(closing, student, f"had {old}, and now has {new}")
+        assert not ("Nothing needs" in closing and term.needs_attention(found))
+        term.remember(found)
+        self.options = []
 
 
-def step(method, *arguments):
-    return st.tuples(st.just(method), st.tuples(*arguments))
+def shows(closing, student, pattern):
+    return re.search(f"(?m){student} {NAMES[student]} {pattern}$", closing)
 
 
-STUDENTS, NUMBERS = st.sampled_from(sorted(NAMES)), st.integers(0, 8)
-UPLOADS = st.dictionaries(
-    st.tuples(st.sampled_from(SENDERS), st.integers(0, 3)),
-    st.sampled_from(sorted(WORK)),
-    min_size=1,
-    max_size=4,
-)
-STEPS = st.one_of(
-    step("download", UPLOADS, st.integers(1, 3)),
-    step("repeat", NUMBERS),
-    step("delete", NUMBERS),
-    step("back_up"),
-    step("merge", UPLOADS),
-    step("override", STUDENTS, st.sampled_from(["total", "question", "late"])),
-    step("override_file", NUMBERS),
-    step("questions", st.sampled_from(sorted(EDITIONS))),
-    step("words"),
-    step("import_grades"),
-    step("type_cell", STUDENTS, st.sampled_from(["1", "EX", "Needs Grading"])),
-)
-OPTIONS = st.lists(st.sampled_from(["--missing-zero", "--replace-grades"]), unique=True)
+def random_term(seed):
+    """Return a platform, and steps that are each the name of a method with its arguments."""
+    draw = Random(seed)
+
+    def pick(*values):
+        return draw.choice(values)
+
+    def upload():
+        work = pick(*WORK, *WORK, *UNGRADED)
+        extra = pick("", "", "", "", "with a PDF", "with a PDF", "draft", "removed")
+        return pick(SENDERS[0], *SENDERS), work, extra
+
+    def row():
+        if draw.random() < 0.2:
+            return CLASS, pick("canceled", "bonus")
+        return pick(*[SENDERS[0]] * 4, *NAMES), pick("oral", "copied", "close", "late", "late")
+
+    def number():
+        return pick(0, 0, 1, 2, 3, 4)
+
+    def assistants():
+        steps = [("drop", number()), ("override", TABLES[0], *row()), ("words",)]
+        return draw.sample(steps, draw.randint(1, 3))
+
+    def any_options():
+        zero = pick("--missing-zero", "--no-missing-zero", *[""] * 6)
+        return f"{zero} {pick('--replace-grades', '')} {pick(*[''] * 4, NAMED_TABLE)}".split()
+
+    def any_step(previous):
+        if previous in SEQUELS and draw.random() < 0.6:
+            return pick(*(step for step in all_steps() if step[0] in SEQUELS[previous]))
+        return pick(*all_steps())
+
+    def all_steps():
+        return (
+            ("upload", *upload()),
+            *[("download", *upload())] * 3,
+            ("repeat", draw.randrange(9)),
+            ("email", pick(*SENDERS), pick(*WORK)),
+            *[("drop", number())] * 2,
+            ("move_back", number()),
+            ("delete", number()),
+            *[("override", pick(*TABLES), *row())] * 4,
+            ("override_file", pick(*TABLES), number()),
+            ("take_back", number()),
+            ("share",),
+            *[("merge", pick("grade", "grade", "cp -R"), *assistants())] * 2,
+            ("restore",),
+            ("questions", pick(*EDITIONS)),
+            *[("words",)] * 2,
+            ("import_grades",),
+            ("type_cell", pick(*NAMES), pick("1", "1", "EX", "Needs Grading")),
+        )
+
+    steps = [("upload", SENDERS[1], pick(*WORK), ""), ("download", SENDERS[0], pick(*WORK), "")]
+    steps.append(step := pick(("words",), ("words",), ("import_grades",)))
+    for _ in range(STEPS):
+        options, step = any_options(), any_step(step[0])
+        steps += [("next_run", *options)] * bool(options) + [step]
+        if step[0] not in {"download", "repeat", "email", "merge"} and draw.random() < 0.4:
+            steps.append(("grade",))
+    return PLATFORMS[seed % len(PLATFORMS)], [*steps, ("grade",)]
+
+
+def check_term(handout, notebooks, folder, platform, steps):
+    """Play the steps in a new course. `Instructor.grade` judges each run."""
+    platform = Platform(platform, notebooks)
+    assistant = Instructor(platform, start_course(handout, folder / "theirs"))
+    instructor = Instructor(platform, start_course(handout, folder / "mine"), assistant)
+    with chdir(instructor.folder):
+        for step in steps:
+            sys.stdout.write(f"Step on {platform.name}: {step}\n")
+            getattr(instructor, step[0])(*step[1:])
 
 
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("terms", sweep([12, 200], always=[12]))
-def test_every_run_of_a_term_agrees_with_the_model(handout, notebooks, tmp_path_factory, terms):
-    @settings(
-        max_examples=terms,
-        suppress_health_check=list(HealthCheck),
-        deadline=None,
-        phases=[Phase.generate],  # shrinking a term takes minutes
-    )
-    @given(UPLOADS, st.lists(st.tuples(STEPS, OPTIONS), min_size=4, max_size=8))
-    def play(first, steps):
-        course, copy = (start_course(handout, tmp_path_factory.mktemp("term")) for _ in range(2))
-        with chdir(course):
-            instructor = Instructor(notebooks, copy)
-            instructor.download(first)
-            for (method, arguments), options in steps:
-                getattr(instructor, method)(*arguments)
-                instructor.check(options)
-
-    play()
+def test_every_run_of_a_term_agrees_with_the_model(handout, notebooks, tmp_path, capsys, terms):
+    for seed in sorted({*range(terms), 56, 135}):  # these two once gave a wrong grade
+        capsys.readouterr()  # so that a failure shows the steps and the output of its own term
+        check_term(handout, notebooks, tmp_path / str(seed), *random_term(seed))
 
 
 @pytest.fixture
