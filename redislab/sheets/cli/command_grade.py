@@ -45,7 +45,13 @@ from redislab.sheets.submissions.override_file import (
 )
 from redislab.sheets.submissions.overrides import Overrides
 from redislab.sheets.submissions.records import Flag, SubmissionBatch, Task
-from redislab.sheets.submissions.upload_times import check_worksheet, with_time, worksheet_entries
+from redislab.sheets.submissions.upload_times import (
+    check_worksheets,
+    rows_to_keep,
+    with_time,
+    worksheet_entries,
+    worksheet_rows,
+)
 from redislab.sheets.submissions.uploaders import Directory, uploader_in
 
 type Grader = Callable[..., Iterable[Grade]]
@@ -128,8 +134,10 @@ class _Course:
         own = [*merge.settings.sheets(), *self.theirs.folders()]
         rows = self._read_overrides(paths, encoding, own).rows
         ours = self._read_overrides(self._find_overrides()[0], self.encoding).rows
-        lines = list(merge.run(ours, rows, self.encoding)) or ["nothing was new"]
-        print_line("\n  ".join([f"Merged {self.options.folder}:", *lines]))
+        lines = list(merge.run(ours, rows, self.encoding))
+        if worksheets := self.settings.copy_worksheets(self.theirs.root):
+            lines.append(f"Moodle's worksheets: {worksheets} new")
+        print_line("\n  ".join([f"Merged {self.options.folder}:", *(lines or ["nothing was new"])]))
         self.warnings += merge.warnings
 
     def read_tables(self) -> None:
@@ -161,14 +169,18 @@ class _Course:
         )
 
     def remember(self, batches: Sequence[SubmissionBatch]) -> None:
-        """Note the options that are decisions, once every check has passed."""
+        """Note the options that are decisions, and the worksheet, once every check has passed."""
         settings, decisions = self.settings, remembered.decisions_in(self.options, self.roster)
         if self.own and self.options.accept_changes:
             decisions["accepted"] = stamps.stamped(self.own, self.key).stamp
         settings.update(encoding=self.encoding)
         remember_overrides(settings, [*self.overrides.tables])
+        downloaded = {x: self.hand_ins.origins(x).values() for x in self.hand_ins.folders()}
+        worksheets = rows_to_keep(self.roster, downloaded)
         for batch in batches:
             settings.update(batch.sheet, **decisions)
+            if batch.sheet in worksheets:
+                settings.note_worksheet(batch.sheet, worksheets[batch.sheet])
 
     def _read_words(self) -> WordsTable | None:
         if self.own is None or not self.own.in_words:
@@ -294,7 +306,9 @@ class _Course:
         for task in (each for each in batch.tasks if each.name in unclear):
             text = f"{task.name} is the same as {unclear[task.name]}: drop both, or delete that one"
             batch.flags.append(Flag(task.student, text, "always"))
-        check_worksheet(batch, self.roster, files, self.hand_ins.origins(sheet).values())
+        gone = self.hand_ins.origins(sheet).values()
+        rows = [*worksheet_rows(self.roster, [*files, *gone]), *self.settings.worksheet_rows(sheet)]
+        check_worksheets(batch, rows, files, gone)
         return batch
 
     def _checked(self, batch: SubmissionBatch) -> SubmissionBatch:

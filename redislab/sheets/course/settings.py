@@ -3,6 +3,7 @@
     hand-ins/settings/course.json              the tables' encoding, and the like
     hand-ins/settings/sheet-3-KEY_ID.json      the edition that was handed out, and the like
     hand-ins/settings/seen-PLACE.json          the decisions that the course has ever had
+    hand-ins/settings/moodle-3.CHECKSUM.json   what a worksheet said about the submissions
 
 They are in `hand-ins` because that is what an instructor backs up.
 """
@@ -87,6 +88,24 @@ class Settings:
         """Add to what `seen` returns."""
         self._write(self._seen_path(), {"seen": sorted(self.seen().union(checksums))})
 
+    def worksheet_rows(self, sheet: str) -> list[list[str]]:
+        """Return the rows of all Moodle worksheets that a sheet has been graded with."""
+        paths = sorted(self.folder.glob(f"moodle-{sheet}.*.json"))
+        return [row for path in paths for row in _read(path).get("rows", ())]
+
+    def note_worksheet(self, sheet: str, rows: list[list[str]]) -> None:
+        """Add to what `worksheet_rows` returns, under a name that only the same rows have."""
+        checksum = hashlib.sha256(json.dumps(rows).encode()).hexdigest()[:12]
+        self._write(self.folder / f"moodle-{sheet}.{checksum}.json", {"rows": rows})
+
+    def copy_worksheets(self, hand_ins: Path) -> int:
+        """Add the worksheets of another course's `hand-ins`, and return how many were new."""
+        paths = (hand_ins / FOLDER).glob("moodle-*.json")
+        new = [path for path in paths if not (self.folder / path.name).exists()]
+        for path in new:
+            self._write(self.folder / path.name, _read(path))
+        return len(new)
+
     def _seen_path(self) -> Path:
         """Return a name that `cp -R` from another course doesn't overwrite."""
         place = hashlib.sha256(bytes(self.home.resolve())).hexdigest()[:12]
@@ -95,8 +114,8 @@ class Settings:
     def _write(self, path: Path, values: dict[str, Any]) -> None:
         privacy.require_ignored([self.folder.parent])
         privacy.make_private_folder(self.folder.parent)
-        text = json.dumps({"format": FORMAT_VERSION, **values}, indent=1)
-        privacy.replace_file(path, f"{text}\n".encode())
+        text = json.dumps({"format": FORMAT_VERSION, **values}, indent=1, ensure_ascii=False)
+        privacy.replace_file(path, f"{text}\n".encode("utf-8", "backslashreplace"))
 
     def _path(self, sheet: str) -> Path:
         return self.folder / (f"sheet-{sheet}-{self.key_id}.json" if sheet else "course.json")

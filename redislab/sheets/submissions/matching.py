@@ -227,6 +227,7 @@ class _Matcher:
         self.all_uploads: list[_Upload] = []  # also those without this sheet
         self.unverified: set[str] = set()
         self.attempts: dict[str, list[Attempt | None]] = {}  # each account's readable sheets
+        self.on_time: set[tuple[str, str]] = set()  # accounts, with a file that wasn't late
         self.seeds: dict[str, dict[str, Student]] = {}
 
     def add(self, files: Iterable[tuple[File, Sender]], assigned: dict[object, str]) -> None:
@@ -234,6 +235,8 @@ class _Matcher:
         uploads = [self._upload(file, sender) for file, sender in files]
         self.batch.error = self._class_wide_error(uploads, assigned)
         for upload in uploads:
+            if (attempt := upload.sender.attempt) and not attempt.is_late:
+                self.on_time.add((attempt.account, upload.file.digest))
             if not upload.file.stored and upload.student and not self._doubt(upload):
                 self.batch.filing[upload.file.key] = upload.student
         placed = []
@@ -509,8 +512,9 @@ class _Matcher:
                 continue
             work = replace(upload.work, edition=self._edition_of(student, upload))
             seed = self._seed_for(student, upload)
-            replaced = is_replaced(upload.sender.attempt, attempts)
-            if not replaced and upload.sender.attempt and upload.sender.attempt.is_late:
+            replaced = is_replaced(attempt := upload.sender.attempt, attempts)
+            is_late = attempt and (attempt.account, upload.file.digest) not in self.on_time
+            if is_late and not replaced:
                 self.batch.late[student] = "late"
             task = Task(work, student, seed, tuple(notes), name, upload.assigned, replaced)
             self.batch.tasks.append(replace(task, own=self.batch.own, digest=upload.file.digest))

@@ -2,20 +2,27 @@
 
 A status is a list such as "Submitted for grading - 2 days 3 hours late - Graded". In every language
 only a draft's first item has parentheses, and only lateness has numbers without a year.
+
+A worksheet doesn't say when it was downloaded, so a course keeps the rows of each, and they count
+with any class list. A row holds a grade until something is known to be newer.
 """
 
 import re
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
 
 from redislab.sheets.roster.classlist import Roster, Student
 from redislab.sheets.roster.platforms import participant_number
+from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.archives import File
 from redislab.sheets.submissions.records import Flag, SubmissionBatch
 from redislab.sheets.submissions.uploaders import uploader_in
+
+type Row = list[str]
+"""A stored row: the participant's number, the student's ID, and the other fields of `Entry`."""
 
 _MONTHS = (
     "january januar janvier enero gennaio janeiro januari января",
@@ -41,11 +48,13 @@ class Entry:
         student: The student.
         status: The submission's status, or "" if the worksheet has no such column.
         changed: When the submission was last changed, as Moodle wrote it.
+        as_of: The latest time in the worksheet, or in the downloads that it was graded with.
     """
 
     student: Student
     status: str
     changed: str
+    as_of: str = ""
 
     @property
     def time(self) -> str:
@@ -96,43 +105,101 @@ def with_time(file: File, entries: dict[str, Entry], source: Path) -> File:
     return replace(file, uploaded=min(entry.time, f"{written_at:%Y-%m-%d %H:%M}"))
 
 
-def check_worksheet(
-    batch: SubmissionBatch, roster: Roster | None, files: Collection[File], gone: Collection[File]
+def worksheet_rows(roster: Roster | None, downloaded: Collection[File]) -> list[Row]:
+    """Return the class list's rows, if it is the worksheet of the assignment with these files."""
+    entries = worksheet_entries(roster)
+    if not _overlap(entries, downloaded):
+        return []
+    times = [_covered_until(each) for each in downloaded if _participant(each) in entries]
+    as_of = max(*times, *(each.time for each in entries.values()))
+    return [[number, x.student.id, x.status, x.changed, as_of] for number, x in entries.items()]
+
+
+def rows_to_keep(
+    roster: Roster | None, downloaded: Mapping[str, Collection[File]]
+) -> dict[str, list[Row]]:
+    """Return those rows by sheet, except for a sheet that a few handed in there by mistake."""
+    entries = worksheet_entries(roster)
+    if not any(each.has_submission for each in entries.values()):  # it is from the handout
+        return {}
+    counts = {sheet: _overlap(entries, files) for sheet, files in downloaded.items()}
+    sheets = [sheet for sheet in counts if 0 < counts[sheet] == max(counts.values())]
+    return {sheet: worksheet_rows(roster, downloaded[sheet]) for sheet in sheets}
+
+
+def _overlap(entries: Mapping[str, Entry], files: Collection[File]) -> int:
+    return len(entries.keys() & map(_participant, files))
+
+
+def check_worksheets(
+    batch: SubmissionBatch, rows: Collection[Row], files: Collection[File], gone: Collection[File]
 ) -> None:
-    """Hold each grade that isn't for what Moodle has now, and note who was late.
+    """Hold each grade that may not be for what Moodle has now, and note who was late.
 
     Args:
         batch: The matched files, which get the findings.
-        roster: The class list, which may be the worksheet.
+        rows: The rows of all worksheets that the sheet has been graded with.
         files: Those files, each once for every way in which it came.
         gone: Files that were downloaded too, even if the instructor has dropped them since.
     """
-    entries, current = worksheet_entries(roster), {x.name for x in batch.tasks if not x.replaced}
+    current = {x.name: x.student for x in batch.tasks if not x.replaced}
     downloaded, counted = defaultdict[str, list[File]](list), defaultdict[str, list[File]](list)
     for file in (*files, *gone):
         downloaded[_participant(file)].append(file)
     for file in files:
         if file.name in current:
             counted[_participant(file)].append(file)
-    if downloaded.keys().isdisjoint(entries):  # the worksheet is another assignment's
-        return
+    by_id, seen = {normalize_id(x.id): x for x in batch.students}, defaultdict(list)
+    for number, student_id, *cells in rows:
+        # Another kind of class list may have other IDs.
+        by_file = next((current[each.name] for each in counted[number]), None)
+        if student := by_id.get(normalize_id(student_id), by_file):
+            seen[number].append(Entry(student, *cells))
     unchecked = []
-    for number, entry in entries.items():
-        student = entry.student
-        if text := _hold(entry, downloaded[number], counted[number]):
+    for number, entries in seen.items():
+        if not (possible := _may_be_current(entries, downloaded[number])):
+            continue
+        entry, student = possible[0], possible[0].student
+        holds = (_hold(each, downloaded[number], counted[number]) for each in possible)
+        if text := next(filter(None, holds), ""):
             batch.flags.append(Flag(student, text, "always"))
         if _is_later(entry, downloaded[number]):  # an override would hide the flag
             batch.outdated.add(student)
             who = f"{student.id} {student.name}".strip()
             batch.warnings.append(f"Moodle has a later upload of {who}: download the files again.")
         elif counted[number] and entry.has_submission:
-            if entry.lateness and _has_last(counted[number], downloaded[number]):
+            is_last = _has_last(counted[number], downloaded[number])
+            if entry.lateness and is_last and not _came_on_time(counted[number], entries):
                 batch.late[student] = entry.lateness
             zips = [_covered_until(each) for each in downloaded[number] if each.packed]
             if not entry.time or entry.time > max(zips, default=""):
                 unchecked.append(entry)
     if unchecked:
         batch.warnings.append(_unchecked_warning(unchecked))
+
+
+def _may_be_current(entries: Collection[Entry], downloaded: Collection[File]) -> list[Entry]:
+    """Return a student's rows that nothing is known to be newer than, the last upload first."""
+    last = max(each.time for each in entries)
+    uploads = [each for each in entries if each.has_submission and each.time in {"", last}]
+    # Of two rows for one upload, the one that isn't late has an extension.
+    uploads.sort(key=lambda each: (each.time, each.as_of, not each.lateness), reverse=True)
+    existed = max([last, *map(_covered_until, downloaded)])
+    removals = [each for each in entries if not each.has_submission and each.as_of >= existed]
+    removed = max((each.as_of for each in removals), default="")
+    return [*(each for each in uploads if each.as_of >= removed), *removals]
+
+
+def _came_on_time(counted: Collection[File], entries: Collection[Entry]) -> bool:
+    """Return whether each file was in a download already when the submission was on time."""
+    first_late = min(each.time for each in entries if each.lateness)
+    on_time = [x for x in entries if x.time and not x.lateness and not x.is_draft]
+    early = set()
+    for file in counted:
+        time = _covered_until(file)
+        if time < first_late and any(each.time <= time <= each.as_of for each in on_time):
+            early.add(file.name)
+    return early == {file.name for file in counted}
 
 
 def _covered_until(file: File) -> str:
@@ -163,7 +230,8 @@ def _hold(entry: Entry, downloaded: Collection[File], counted: Collection[File])
     if counted and not entry.has_submission:
         return (
             f"Moodle has no submission{status}: it was removed, or the worksheet is older than the"
-            " files. Download the worksheet again, drop their files, or enter their points"
+            " files. Grade a new zip file with a new worksheet, drop their files, or enter their"
+            " points"
         )
     if entry.is_draft and _has_last(counted, downloaded):
         return f"Moodle has only a draft{status}. Enter their points if it counts, or else drop it"

@@ -4,6 +4,8 @@ import csv
 import json
 import os
 import re
+import shutil
+from contextlib import chdir
 from datetime import datetime
 from pathlib import Path
 
@@ -37,6 +39,10 @@ SUBMITTED = "Submitted for grading"
 def _course(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("course.key").write_text(COURSE_KEY, "utf-8")
+    plain_list()
+
+
+def plain_list():
     rows = [f"{student},{name}" for student, (name, _) in PEOPLE.items()]
     Path("class.csv").write_text("\n".join(["ID,Name", *rows]), "utf-8")
 
@@ -231,8 +237,70 @@ def test_moodles_status_holds_the_grade_until_points_are_entered(grade, day, sta
     worksheet(day, status)
     points, output = grade(download("Moodle", 2, DRAFT))
     assert (points, reason in output, status in output) == (None, True, True)
+    plain_list()
+    points, output = grade()
+    assert (points, reason in output, status in output) == (None, True, True)
     accept_offered_row(output, "2")
     assert grade()[0] == 2
+
+
+@pytest.mark.parametrize("how", ["merge", "cp -R"])
+@pytest.mark.parametrize("row", [(None, "No submission"), (1, "Draft (not submitted)"), (5,)])
+def test_an_older_worksheet_does_not_settle_the_assistants_hold(grade, how, row):
+    worksheet(1)
+    assert grade(download("Moodle", 2, DRAFT))[0] == 2
+    with chdir(write_files(Path("ta"), {"course.key": COURSE_KEY.encode()})):
+        worksheet(*row)
+        grade(download("Moodle", 4, DRAFT if row[0] else None))
+    if how == "cp -R":
+        shutil.copytree("ta/hand-ins", "hand-ins", dirs_exist_ok=True)
+    assert grade(*["ta"] * (how == "merge"))[0] is None
+    worksheet(5)
+    assert grade(download("Moodle", 6, FINAL))[0] == 9
+
+
+@pytest.mark.parametrize("adas", [None, DRAFT])
+def test_a_newer_download_settles_a_worksheet_without_the_submission(grade, adas):
+    worksheet(None, "No submission")
+    grade(download("Moodle", 2, adas))
+    plain_list()
+    assert grade(download("Moodle", 3, DRAFT))[0] == 2
+
+
+def test_the_worksheet_from_the_handout_holds_grades_only_while_it_is_given(grade):
+    worksheet(None)
+    table = Path("class.csv")
+    table.write_text(re.sub(r'".*"', "-", table.read_text("utf-8")), "utf-8")
+    assert grade(download("Moodle", 2, DRAFT))[0] is None
+    worksheet(1)
+    assert grade()[0] == 2
+
+
+def test_a_worksheet_is_not_kept_for_a_sheet_that_came_by_mistake(grade):
+    worksheet(1)
+    grade(download("Moodle", 2, UNGRADABLE["another sheet"]), sheet=())
+    (path,) = Path("hand-ins/settings").glob("moodle-*")
+    assert (path.name.partition(".")[0], path.stat().st_mode & 0o077) == ("moodle-5", 0)
+
+
+def test_a_kept_worksheet_of_format_1_is_read(grade):
+    grade(download("Moodle", 2, DRAFT))
+    row = ["741", "41", f"{SUBMITTED} - 1 day late", "1 May 2026, 9:30 AM", "2026-05-02 12:00"]
+    text = json.dumps({"format": 1, "rows": [row]})
+    write_files(Path("hand-ins/settings"), {"moodle-5.0123456789ab.json": text.encode()})
+    assert (grade()[0], grade.late) == (2, {"41": "1 day late"})
+
+
+@pytest.mark.parametrize("platform", ["Moodle", "Canvas"])
+@pytest.mark.parametrize(("again", "late"), [(DRAFT, []), (FINAL, ["41"])])
+def test_work_that_came_on_time_is_not_late_when_it_comes_again(grade, platform, again, late):
+    if platform == "Moodle":
+        worksheet(1)
+    grade(download(platform, 2, DRAFT))
+    if platform == "Moodle":
+        worksheet(3, f"{SUBMITTED} - 1 day late")
+    grade(download(platform, 4, again, late="LATE_"))
+    assert [*grade.late] == late
 
 
 @pytest.mark.parametrize(
