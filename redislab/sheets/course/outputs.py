@@ -73,6 +73,11 @@ class Outputs:
 
     def _why_foreign(self, path: Path) -> str:
         entry = _matching_entry(self._ledger(path.parent), path)
+        if not self._ledger(path.parent)["files"]:
+            return (
+                "may have been edited, or made by something else, since its folder has no"
+                f" {LEDGER_FILE}, as after restoring a backup"
+            )
         if not entry:
             return "was edited, or made by something else"
         if entry["command"] != self._command:

@@ -2,7 +2,7 @@
 
     hand-ins/settings/course.json              the tables' encoding, and the like
     hand-ins/settings/sheet-3-KEY_ID.json      the edition that was handed out, and the like
-    hand-ins/settings/seen-PLACE.json          the decisions that the course has ever had
+    hand-ins/settings/seen-PLACE-SUM.json      the decisions that the course has ever had
     hand-ins/settings/moodle-3.CHECKSUM.json   what a worksheet said about the submissions
 
 They are in `hand-ins` because that is what an instructor backs up.
@@ -39,6 +39,7 @@ class Settings:
     def __init__(self, home: Path, key_id: str, ledger_folder: Path | None = None) -> None:
         self.home, self.key_id = home, key_id
         self.folder = home / HAND_INS / FOLDER
+        self._place = _checksum(bytes(home.resolve()))
         self._old = settings_in_ledger(ledger_folder or home, key_id)
 
     @classmethod
@@ -80,13 +81,17 @@ class Settings:
 
         A course that was moved, restored or copied to another place inherits them.
         """
-        own = self._seen_path()
-        paths = [own] if own.exists() else self.folder.glob("seen-*.json")
+        paths = self._own_seen() or self.folder.glob("seen-*.json")
         return {each for path in paths for each in _read(path).get("seen", ())}
 
     def note_seen(self, checksums: Iterable[str]) -> None:
         """Add to what `seen` returns."""
-        self._write(self._seen_path(), {"seen": sorted(self.seen().union(checksums))})
+        earlier, seen = self._own_seen(), sorted(self.seen().union(checksums))
+        # With the content in its name, `cp -R` can't put an older copy in the file's place.
+        path = self.folder / f"seen-{self._place}-{_checksum(' '.join(seen).encode())}.json"
+        self._write(path, {"seen": seen})
+        for each in earlier - {path}:
+            each.unlink()
 
     def worksheet_rows(self, sheet: str) -> list[list[str]]:
         """Return the rows of all Moodle worksheets that a sheet has been graded with."""
@@ -95,7 +100,7 @@ class Settings:
 
     def note_worksheet(self, sheet: str, rows: list[list[str]]) -> None:
         """Add to what `worksheet_rows` returns, under a name that only the same rows have."""
-        checksum = hashlib.sha256(json.dumps(rows).encode()).hexdigest()[:12]
+        checksum = _checksum(json.dumps(rows).encode())
         self._write(self.folder / f"moodle-{sheet}.{checksum}.json", {"rows": rows})
 
     def copy_worksheets(self, hand_ins: Path) -> int:
@@ -106,10 +111,8 @@ class Settings:
             self._write(self.folder / path.name, _read(path))
         return len(new)
 
-    def _seen_path(self) -> Path:
-        """Return a name that `cp -R` from another course doesn't overwrite."""
-        place = hashlib.sha256(bytes(self.home.resolve())).hexdigest()[:12]
-        return self.folder / f"seen-{place}.json"
+    def _own_seen(self) -> set[Path]:
+        return {*self.folder.glob(f"seen-{self._place}-*.json")}
 
     def _write(self, path: Path, values: dict[str, Any]) -> None:
         privacy.require_ignored([self.folder.parent])
@@ -119,6 +122,10 @@ class Settings:
 
     def _path(self, sheet: str) -> Path:
         return self.folder / (f"sheet-{sheet}-{self.key_id}.json" if sheet else "course.json")
+
+
+def _checksum(data: bytes) -> str:
+    return hashlib.sha256(data).hexdigest()[:12]
 
 
 def _read(path: Path) -> dict[str, Any]:

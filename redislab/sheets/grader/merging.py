@@ -8,6 +8,7 @@ import hashlib
 import json
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from itertools import count, groupby
 from pathlib import Path
 
@@ -21,7 +22,7 @@ from redislab.sheets.submissions.archives import File
 from redislab.sheets.submissions.file_names import safe_name
 from redislab.sheets.submissions.hand_ins import HandIns, is_same_hand_in, place_of
 from redislab.sheets.submissions.override_file import COLUMNS
-from redislab.sheets.submissions.overrides import Override
+from redislab.sheets.submissions.overrides import Override, files_of
 
 _HANDOUT = ("edition", "id_column", "name_column", "seconds")
 
@@ -88,14 +89,17 @@ class Merge:
             values = {x: value for x, value in self.settings.read(sheet).items() if x in _HANDOUT}
             self._our_settings.update(sheet, **values | self._our_settings.read(sheet))
         for sheet, files in self._files.items():
-            yield from self._merge_files(sheet, stored[sheet], files)
+            named = [*_named_files([x for x in our_rows if x.sheet == sheet], stored[sheet])]
+            yield from self._merge_files(sheet, stored[sheet], files, named)
         yield from self._merge_overrides(our_rows, rows)
         for ours, theirs in tables:
             yield from self._merge_words(ours, theirs)
 
-    def _merge_files(self, sheet: str, ours: list[File], theirs: list[File]) -> Iterator[str]:
+    def _merge_files(
+        self, sheet: str, ours: list[File], theirs: list[File], named: list[tuple[Override, File]]
+    ) -> Iterator[str]:
         self._ours.make_folders(sheet)
-        added, moved = 0, 0
+        added, moved, refused = 0, 0, set()
         namesakes: dict[str, list[File]] = {}
         for file in ours:
             namesakes.setdefault(Path(file.stored).name, []).append(file)
@@ -104,7 +108,15 @@ class Merge:
             twins = [x for x in namesakes.get(source.name, ()) if is_same_hand_in(x, file)]
             twin = next((x for x in twins if self._ours.path_of(x) == target), twins and twins[0])
             is_news = file.is_placed and _place_id(file) not in self._we_had
-            if not twin:
+            kept = [
+                f"{row.label} names {x.stored}, which is {source} in theirs"
+                for row, x in named
+                if file.is_placed and is_same_hand_in(x, file) and place_of(x) != place_of(file)
+            ]
+            if kept and (is_news or not twin):
+                self._differs(kept[0])
+                refused.add(file.stored)  # so it is still news when the row is gone
+            elif not twin:
                 if is_news or not file.is_placed or file.filed_under is not None:
                     added += self._copy(file)
             elif place_of(twin) == place_of(file):
@@ -117,7 +129,8 @@ class Merge:
             elif is_news or (twin.is_placed and _place_id(twin) in self._they_had):
                 self._differs(f"{twin.stored} is {source} in theirs")
         self._ours.copy_origins(sheet, self._theirs)
-        self._our_settings.note_seen([_place_id(file) for file in theirs if file.is_placed])
+        placed = [file for file in theirs if file.is_placed and file.stored not in refused]
+        self._our_settings.note_seen(map(_place_id, placed))
         if added or moved:
             yield f"files of sheet {sheet}: {added} new, {moved} moved or dropped"
 
@@ -138,7 +151,8 @@ class Merge:
         ids = _row_ids(rows)
         for row, each in zip(ours, _row_ids(ours), strict=True):
             if each in self._they_had and each not in ids:
-                self._differs(f"{self._theirs.home} has taken back {row.label}")
+                text = f"still counts here, but {self._theirs.home} has changed or removed it"
+                self.warnings.append(row.about(f"{text}. If you agree, delete that row"))
         new = [row for row, each in zip(rows, ids, strict=True) if each not in self._we_had]
         # A table for each of theirs, so that a penalty which is in two of them is noticed.
         for _, table in groupby(new, lambda row: row.path):
@@ -168,6 +182,12 @@ class Merge:
 
     def _differs(self, text: str) -> None:
         self.warnings.append(f"The merge left yours as it is: {text}.")
+
+
+def _named_files(rows: Sequence[Override], files: list[File]) -> Iterator[tuple[Override, File]]:
+    for row in (each for each in rows if each.file):
+        with suppress(ValueError):  # grading refuses a row that names several files
+            yield from ((row, file) for file in files_of(row, files))
 
 
 def _write(path: Path, data: bytes) -> None:

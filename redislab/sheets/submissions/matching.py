@@ -82,7 +82,7 @@ def match_files(
         directory = Directory(students, own_sheet=name)
     batch = SubmissionBatch(sheet, edition or find_sheet(sheet, own).edition, own, list(students))
     batch.files = {file.name: file for file in files}
-    assigned = overrides.assignments(files, batch) if overrides else {}
+    assigned = overrides.assignments(files, batch, dropped) if overrides else {}
     matcher = _Matcher(batch, key, directory, edition)
     matcher.add(zip(files, senders, strict=True), assigned)
     matcher.finish(edition or class_edition, [each.attempt for each in dropped_sheets])

@@ -107,7 +107,9 @@ class Overrides:
         for path, table in self.tables.items():
             table.reject((row.row, text) for row, text in problems if row.path == path)
 
-    def assignments(self, files: Sequence[File], batch: SubmissionBatch) -> dict[object, str]:
+    def assignments(
+        self, files: Sequence[File], batch: SubmissionBatch, dropped: Sequence[File]
+    ) -> dict[object, str]:
         """Return the student's ID or NO_STUDENT by `File.key`, and note what each row names.
 
         Raises:
@@ -115,7 +117,7 @@ class Overrides:
         """
         found: dict[object, Override] = {}
         problems = []
-        for row in self.rows:
+        for row in sorted(self.rows, key=lambda row: not row.is_assignment):
             if row.sheet != batch.sheet:
                 continue
             if self._is_outsider(row):
@@ -123,15 +125,20 @@ class Overrides:
                 batch.warnings.append(row.about(text))
             elif row.file:
                 try:
-                    named = _files_of(row, files)
+                    named = files_of(row, files)
                 except ValueError as problem:
                     problems.append((row, str(problem)))
                     continue
                 batch.named[row.label] = [file.name for file in named]
-                if warning := _warning(row, named):
+                if warning := _warning(row, named, dropped):
                     batch.warnings.append(row.about(warning))
-                for file in named if row.is_assignment else ():
-                    batch.flags += _disputes(found.setdefault(file.key, row), row, batch.students)
+                for file in named:
+                    first = found.get(file.key, row)
+                    if row.is_assignment:
+                        found[file.key] = first
+                    # Points for a file say whose it is too, and another table may not undo that.
+                    if row.is_assignment or first.path != row.path:
+                        batch.flags += _disputes(first, row, batch.students)
         self._reject(problems)
         return {key: row.student for key, row in found.items()}
 
@@ -225,7 +232,7 @@ def _parse(
     )
 
 
-def _files_of(row: Override, files: Sequence[File]) -> list[File]:
+def files_of(row: Override, files: Sequence[File]) -> list[File]:
     """Return the files at a row's path in a download, or else at that in `hand-ins`.
 
     Raises:
@@ -262,9 +269,14 @@ def _places(named: PathParts, path: PathParts, shortest: int) -> list[PathParts]
     return [each for each in starts if each[-len(named) :] == named[-len(each) :]]
 
 
-def _warning(row: Override, files: Sequence[File]) -> str:
+def _warning(row: Override, files: Sequence[File], dropped: Sequence[File]) -> str:
     """Say why a row may not do what it was written for, or return ""."""
     if not files:
+        for file in dropped:
+            # The row may have the file's former folder, but a stored name ends with the checksum.
+            is_named = _places(row.file, (file.source, *file.parts), 2)
+            if is_named or f"-{file.copy[:6] or file.version}." in row.file[-1]:
+                return f"wasn't used: its file is dropped, as {file.name}"
         return f"wasn't used: the hand-ins of sheet {row.sheet} have no file {'/'.join(row.file)}"
     sheets = sorted({file.name for file in files if file.work})
     has_checksum = row.version or files[0].version in row.file[-1]

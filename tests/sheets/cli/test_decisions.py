@@ -249,8 +249,51 @@ class TestMerging:
                 override(*rows)
                 grade()
             output = grade(THEIRS)
-        assert "has taken back row 3 of overrides-from-anna-1.csv" in output
-        assert points() == ["held", "9", ""]
+        for row in (2, 3):
+            assert f"Row {row} of overrides-from-anna-1.csv still counts here, but" in output
+        assert ("yours" in output, points()) == (False, ["held", "9", ""])
+        Path("overrides-from-anna-1.csv").unlink()
+        assert ("still counts" in grade(THEIRS), points()) == (False, ["5", "4", ""])
+
+    @pytest.mark.parametrize("is_stored_path", [False, True])
+    @pytest.mark.parametrize("way", ["download", "email"])
+    def test_a_file_that_our_row_names_is_not_dropped(self, grade, way, is_stored_path):
+        grade("../in")
+        copy_for_assistant()
+        grade(late := hand_in("41", 15, LATE))
+        with chdir(THEIRS):
+            grade(late if way == "download" else hand_in("41", 15, "x-1.ipynb", "../mail"))
+            move("41*/*x-1", "dropped")
+        (stored,) = SHEET.glob("41*/*x-1*.ipynb")
+        override(row := f"41,5,,14,{stored if is_stored_path else LATE},Late but excused")
+        for _ in range(2):
+            assert f"as it is: row 2 of overrides.csv names {stored}, which" in grade(THEIRS)
+            assert points()[0] == "14"
+        override()
+        grade(THEIRS)
+        assert points()[0] == "6"
+        override(row)
+        assert "wasn't used: its file is dropped, as hand-ins/sheet-5/dropped/" in grade()
+
+    def test_their_row_that_excludes_a_file_with_our_points_holds_the_grade(self, grade):
+        hand_in("41", 15, LATE)
+        grade("../in")
+        copy_for_assistant()
+        override(f"41,5,,14,{LATE},Late but excused")
+        override(f"nobody,5,,,{LATE},Late", name=f"{THEIRS}/overrides.csv")
+        assert "assign the same file differently" in grade(THEIRS)
+        assert points() == ["held", "4", ""]
+
+    def test_copying_an_older_folder_over_ours_does_not_make_a_drop_new_again(self, grade):
+        grade("../in")
+        copy_for_assistant()
+        with chdir(THEIRS):
+            move("42*/", "dropped")
+        grade(THEIRS)
+        shutil.copytree(f"{THEIRS}/hand-ins", "hand-ins", dirs_exist_ok=True)
+        move("dropped/", "42 Ben Roy")
+        grade(THEIRS)
+        assert points() == ["6", "4", ""]
 
     @pytest.mark.parametrize("is_dropped_here", [False, True])
     def test_a_move_is_brought_unless_ours_is_moved_too(self, grade, is_dropped_here):
@@ -323,6 +366,13 @@ class TestOptions:
         grade(source)
         grade(*[THEIRS] * (command == "assistant"))
         assert points() == ["6", "", ""]
+
+    def test_a_restored_table_of_grades_is_not_called_edited(self, grade):
+        grade("../in")
+        Path(".redislab-outputs.json").unlink()
+        assert "as after restoring a backup" in grade(code=2)
+        grade("--force")
+        grade()
 
     def test_zeros_stay_until_they_are_taken_back(self, grade):
         grade("../in", "--missing-zero")

@@ -68,9 +68,15 @@ class Term:
         self.files |= other.files
         self.untimed |= other.untimed
 
+    @property
+    def named(self):
+        """The files that rows name."""
+        return {(x, row.work) for rows in self.tables.values() for x, row in rows.items()}
+
     def merge(self, other):
         self._receive_all(other)
-        self.dropped |= other.dropped - self.once_dropped  # moving a file back is a decision too
+        # Moving a file back is a decision too, and so is a row that names it.
+        self.dropped |= other.dropped - self.once_dropped - self.named
         self.words = other.words | self.words
         for name, rows in other.tables.items():
             self.tables[f"their {name}"] = dict(rows)

@@ -304,8 +304,7 @@ class Instructor:
 
     def delete(self, number):
         # A file that comes back may have another name, so one that a row names stays.
-        named = {(x, row.work) for rows in self.term.tables.values() for x, row in rows.items()}
-        for file in self._pick(self._removable() - named, number):
+        for file in self._pick(self._removable() - self.term.named, number):
             self.term.files.remove(file)
             for path in self._copies(file):
                 path.unlink()
@@ -489,7 +488,7 @@ def check_term(handout, notebooks, folder, platform, steps):
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("terms", sweep([12, 200], always=[12]))
 def test_every_run_of_a_term_agrees_with_the_model(handout, notebooks, tmp_path, capsys, terms):
-    for seed in sorted({*range(terms), 56, 135}):  # these two once gave a wrong grade
+    for seed in sorted({*range(terms), 51, 56, 135}):  # these once gave a wrong grade
         capsys.readouterr()  # so that a failure shows the steps and the output of its own term
         check_term(handout, notebooks, tmp_path / str(seed), *random_term(seed))
 
