@@ -7,8 +7,8 @@ Begin with `fixtures.py`, whose faults are those of `redislab.deployment`. `sess
 test its lab, and keeps the URL for the whole run. `options.py` adds the command-line options and
 reports the seed of a failure, with the command from `reproduce.py`. `report.py` fails a test that
 proves nothing, through `verdict.py`. `guard.py` keeps tests from a real server, with
-`early_start.py`, `variables.py`, `addresses.py` and `own_url.py`. `environment.py` stops a run
-where no lab can start. `wider_fixtures.py` records the keys that each test starts with.
+`early_start.py`, `variables.py`, `addresses.py`, `callers.py` and `own_url.py`. `environment.py`
+stops a run where no lab can start. `wider_fixtures.py` records what each test starts with.
 `notebook.py` runs pytest on functions from cells, and `mistakes.py` helps exercises name a line.
 
 PYTEST_DONT_REWRITE keeps pytest from warning if the package was imported before it started.

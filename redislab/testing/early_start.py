@@ -12,10 +12,9 @@ import pytest
 
 from redislab.testing import session
 from redislab.testing.guard import Guard
-from redislab.testing.variables import Variables
+from redislab.testing.variables import PLUGIN_NAME, Variables
 
 _PLUGIN = "redislab.testing"
-_VARIABLES = "redislab-env"
 _TOO_LATE = (
     "--redislab-env needs `-p redislab.testing`, on the command line or in addopts. Otherwise"
     " pytest loads the plugin too late: your application may already have read its usual address."
@@ -48,11 +47,12 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     except (WorldError, ValueError, OSError, ConfigError) as failure:
         lines = [str(failure), *getattr(failure, "__notes__", ())]
         raise pytest.UsageError("\n".join(lines)) from None
-    guard = Guard(dict(settings.redislab_env), deployment)
-    pluginmanager.register(Variables(config, guard), _VARIABLES)
+    values = deployment.addresses.as_text()
+    guard = Guard(dict(settings.redislab_env), values, settings.redislab_allow)
+    pluginmanager.register(Variables(config, guard), PLUGIN_NAME)
 
 
 def pytest_configure(config: pytest.Config) -> None:
     """Refuse `--redislab-env` if it came too late, or the tests might write to a real server."""
-    if config.getoption("redislab_env") and not config.pluginmanager.has_plugin(_VARIABLES):
+    if config.getoption("redislab_env") and not config.pluginmanager.has_plugin(PLUGIN_NAME):
         raise pytest.UsageError(_TOO_LATE)

@@ -1,56 +1,57 @@
-"""Keep the process from every address that a variable of `--redislab-env` has had, but the lab's.
+"""Let the Redis clients of this process reach only redislab's servers, and those that are allowed.
 
-Python's audit events show each change to a variable and each connection before it happens, in any
-thread. They don't show uvloop's connections or a child process's. So the change itself is refused
-too, unless it is a test's own monkeypatch.
+Python's audit events show each connection before it happens, in any thread. They don't show
+uvloop's or a child process's, so neither may get a variable that leads to another server.
 """
 
 from __future__ import annotations
 
 import atexit
+import errno
 import os
 import sys
 import threading
-import traceback
+from collections.abc import Iterable, Mapping
 from functools import cache
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
-import pytest
-
-from redislab.testing.addresses import Address, is_lab, is_same, other_addresses
-
-if TYPE_CHECKING:
-    from redislab.deployment import Deployment
+from redislab.testing import callers
+from redislab.testing.addresses import (
+    DEFAULT_PORTS,
+    Address,
+    addresses_in,
+    is_closed,
+    is_lab,
+    is_same,
+)
 
 _ADVICE = (
-    "Tests could destroy real data there. Only a test, or a fixture in its own file, may change"
-    " the variable, with monkeypatch, and must reload a module that has kept the change. Elsewhere,"
-    " use os.environ.setdefault, load_dotenv without override=True, pytest-env's prefix D:, and no"
-    " env_override_existing_values for pytest-dotenv. Another database number is fine."
+    "That server isn't redislab's, and tests could destroy its data. Give your application the"
+    " lab's address, with --redislab-env=NAME for each variable that it reads, and let nothing"
+    " replace it, such as load_dotenv(override=True) or a local settings file. If the tests are"
+    " meant to use that server, add --redislab-allow={address}"
 )
 _FIELDS = {"url", "reader_url", "sentinels", "nodes", "host", "port"}
-_EVENTS = {"os.putenv", "os.unsetenv", "exec", "socket.getaddrinfo", "socket.connect"}
-_PATCHERS = {pytest.MonkeyPatch.__module__, "unittest.mock"}
-_CLIENTS = {"redis", "valkey"}
+# The events that start a program. In the first ones, the last argument is its environment or None.
+_STARTS_WITH_ENVIRONMENT = {"subprocess.Popen", "os.exec", "os.posix_spawn", "os.spawn"}
+_STARTS = {*_STARTS_WITH_ENVIRONMENT, "os.system", "_posixsubprocess.fork_exec"}
+_LOOP_RUNS = "sys.set_asyncgen_hook_firstiter"  # as every event loop does when it starts
+_EVENTS = {"socket.connect", "redislab.connect", "os.putenv", "os.unsetenv", _LOOP_RUNS, *_STARTS}
 
 
 class Guard:
-    """The addresses that one run must not reach."""
+    """The rule for one run, whose variables have these fields and values of the lab's addresses."""
 
-    def __init__(self, fields: dict[str, str], deployment: Deployment) -> None:
-        self._deployment, self._first = deployment, deployment.addresses
-        self._fields = {name: field for name, field in fields.items() if field in _FIELDS}
-        self.values = {name: self._first.as_text()[field] for name, field in fields.items()}
-        self.real: dict[Address, str] = {}  # never open, each with the cause
-        self.borrower: object = None  # the test or its own fixture, while that is running
-        self.lent: dict[Address, object] = {}  # patched in; open until the borrower is None
+    def __init__(
+        self, fields: dict[str, str], values: dict[str, str], allowed: Iterable[Address]
+    ) -> None:
+        self.values = {name: values[field] for name, field in fields.items()}
         self.refusals: list[str] = []  # those that no report has shown yet
-        self._import_cause = ""
+        self._fields = {name: field for name, field in fields.items() if field in _FIELDS}
+        self._allowed = list(allowed)
+        self._has_uvloop = False  # once it has run, it may go on in any thread
         self._threads: set[threading.Thread] | None = None  # None guards all
         self._old_threads = set(threading.enumerate())
-        for name in self._fields:
-            for each in self._elsewhere(name, os.environ.get(name, "")):
-                self.real[each] = f"{name} had that address before the run"
 
     def start(self) -> None:
         """Lead the variables to the lab, and guard every thread."""
@@ -62,68 +63,62 @@ class Guard:
         """Release the caller of `pytest.main`, but not the run's threads and exit handlers."""
         self._threads = set(threading.enumerate()) - self._old_threads
         atexit.register(self.start)  # before the application's, which were registered earlier
-        atexit.register(_guards().clear)  # a later run's guard would refuse this run's lab
+        atexit.register(_guards().clear)  # an earlier run may have allowed other servers
 
-    def restore(self, borrower: object) -> None:
-        """Close the addresses that a borrower has patched in, and lead the variables to the lab."""
-        self.lent |= {each: None for each, owner in self.lent.items() if owner is borrower}
-        for name in self._fields:
-            if not (value := os.environ.get(name)) or self._elsewhere(name, value):
-                os.environ[name] = self.values[name]
+    def other_server(self, value: str, field: str = "url") -> Address | None:
+        """Return a server that a value leads to, if it may be running, and isn't allowed."""
+        found = (each for each in addresses_in(value, field) if not self._allows(each))
+        return next((each for each in found if not is_closed(each)), None)
 
     def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        """Follow an audit event, or refuse it with a RuntimeError, which no client retries."""
+        """Refuse an audit event with a RuntimeError, which no client retries, or let it pass."""
         if self._threads is not None and threading.current_thread() not in self._threads:
             return
         match event, arguments:
-            case "os.putenv" | "os.unsetenv", (name, *_) if os.fsdecode(name) in self._fields:
-                self._check_change(*map(os.fsdecode, arguments))
-            case "exec", _ if name := self._unset():
-                self._import_cause = f"a module was imported while {name} was unset"
-            case "socket.connect", (_, str() | bytes() as path) if "\0" not in os.fsdecode(path):
-                self._check_connection(Address(os.fsdecode(path), 0))
-            case "socket.connect", (_, (str(host), int(port), *_)) if port:
-                self._check_connection(Address(host.lower(), port))
-            case "socket.getaddrinfo", (str(host), int(port), *_) if port:  # it may not resolve
-                self._check_connection(Address(host.lower(), port))
+            case "socket.connect", (sock, str() | bytes() as path):
+                self._check_connection(sock, Address(os.fsdecode(path), 0))
+            case "socket.connect" | "redislab.connect", (sock, (str(host), int(port), *_)):
+                self._check_connection(sock, Address(host.lower(), port))
+            case _ if event == _LOOP_RUNS and callers.is_uvloop():
+                self._has_uvloop = True
+                self._check_variables(os.environ, "to run uvloop")
+            case "os.putenv", (name, value) if self._has_uvloop:
+                change = {os.fsdecode(name): os.fsdecode(value)}
+                self._check_variables(self.values | change, "a change under uvloop")
+            # `patch.dict` deletes every variable for a moment when it ends.
+            case "os.unsetenv", (name,) if self._has_uvloop and not callers.is_mock():
+                change = {os.fsdecode(name): ""}
+                self._check_variables(self.values | change, "a deletion under uvloop")
+            case _ if event in _STARTS and not callers.is_checked_start(event):
+                given = arguments[-1] if event in _STARTS_WITH_ENVIRONMENT else None
+                own = {os.fsdecode(name): value for name, value in (given or {}).items()}
+                self._check_variables({**os.environ, **own}, "a child process")
 
-    def _check_change(self, name: str, value: str = "") -> None:
-        caller = next((each for each in _callers() if each not in {"os", "collections.abc"}), "")
-        addresses = [each for each in self._elsewhere(name, value) if not self.lent.get(each)]
-        if addresses and (self.borrower is None or caller not in _PATCHERS):
-            self.real |= dict.fromkeys(addresses, f"{name} was about to get that address")
-            self._refuse(f"a change that would lead {name} to {addresses[0]}")
-        self.lent |= dict.fromkeys(addresses, self.borrower)
-        # `patch.dict` deletes every variable for a moment when it ends.
-        if self.borrower is None and self.values[name] and not value and caller != "unittest.mock":
-            self._refuse(f"a change that would lead {name} to the application's default server")
+    def _allows(self, address: Address) -> bool:
+        return is_lab(address) or any(is_same(each, address) for each in self._allowed)
 
-    def _check_connection(self, target: Address) -> None:
-        cause = self._cause(target)
-        if cause and not any(is_lab(target, x) for x in (self._first, self._deployment.addresses)):
-            self._refuse(f"a connection to {target}, because {cause}")
+    def _check_connection(self, sock: Any, target: Address) -> None:
+        is_client = callers.is_redis_client(target.port)
+        if not (is_client or target.port in DEFAULT_PORTS) or self._allows(target):
+            return
+        if not is_closed(target):
+            if sock:
+                sock.close()  # which a client does only after an OSError
+            self._refuse(f"a connection to {target}", target)
+        if is_client:  # a firewall rule, such as Docker's, can forward a port that looks closed
+            code = errno.ECONNREFUSED if target.port else errno.ENOENT
+            raise OSError(code, os.strerror(code))
 
-    def _cause(self, target: Address) -> str:
-        """Return why a connection must not open, or ""."""
-        for known, cause in self.real.copy().items():
-            if is_same(known, target):
-                return cause
-        if owners := [x for known, x in self.lent.copy().items() if is_same(known, target)]:
-            return "" if any(owners) else "the monkeypatch that set that address has ended"
-        # The application's default could be any address, so only the client gives it away.
-        cause = f"{name} is unset" if (name := self._unset()) else self._import_cause
-        return f"it may be a default server: {cause}" if cause and _is_client() else ""
+    def _check_variables(self, environment: Mapping[str, str | bytes], what: str) -> None:
+        for name, field in self._fields.items():
+            value = os.fsdecode(environment.get(name, ""))
+            if value != self.values[name] and (server := self.other_server(value, field)):
+                state = "leads" if value else "is unset, which may lead"
+                self._refuse(f"{what}, because {name} {state} to {server}", server)
 
-    def _elsewhere(self, name: str, value: str) -> list[Address]:
-        found = other_addresses(value, self._fields[name], self._first)
-        return [each for each in found if not is_lab(each, self._deployment.addresses)]
-
-    def _unset(self) -> str:
-        return next((x for x in self._fields if self.values[x] and not os.environ.get(x)), "")
-
-    def _refuse(self, what: str) -> NoReturn:
-        self.refusals.append(message := f"redislab refused {what}. {_ADVICE}")
-        raise RuntimeError(message)
+    def _refuse(self, what: str, address: Address) -> NoReturn:
+        self.refusals.append(f"redislab refused {what}. {_ADVICE.format(address=address)}")
+        raise RuntimeError(self.refusals[-1])
 
 
 @cache
@@ -138,17 +133,3 @@ def _guards() -> set[Guard]:
 
     sys.addaudithook(hook)
     return guards
-
-
-def _callers() -> list[str]:
-    """Return the modules that have caused the current event, beginning with the innermost."""
-    names = (str(frame.f_globals.get("__name__")) for frame, _ in traceback.walk_stack(None))
-    return [name for name in names if name != __name__]
-
-
-def _is_client() -> bool:
-    """Return whether a Redis client is connecting, and not for the lab itself."""
-    roots = (name.partition(".")[0] for name in _callers())
-    packages = [each for each in roots if each not in sys.stdlib_module_names]
-    user = next((each for each in packages if each not in _CLIENTS), "")
-    return bool(packages) and packages[0] in _CLIENTS and user != "redislab"

@@ -19,6 +19,7 @@ import pytest
 
 from redislab import paths
 from redislab.deployment.options import ACCESS_ARGUMENTS, add_options
+from redislab.testing.addresses import Address, addresses_in
 from redislab.testing.reproduce import reproducing_arguments
 
 if TYPE_CHECKING:
@@ -155,6 +156,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         f" NAME=FIELD, one of {', '.join(ADDRESS_FIELDS)} (repeatable)",
     )
     group.addoption(
+        "--redislab-allow",
+        type=_servers,
+        action="extend",
+        default=[],
+        metavar="ADDRESS",
+        help="with --redislab-env, let tests also reach the Redis server at HOST:PORT, a URL or a"
+        " socket's path; HOST:* allows every port (repeatable)",
+    )
+    group.addoption(
         "--redislab-topology",
         choices=TOPOLOGY_NAMES,
         default="sentinel",
@@ -270,6 +280,12 @@ def _seed_count(text: str) -> int:
     if not text.isdecimal() or not 1 <= int(text) <= SEEDS_MAX:
         raise argparse.ArgumentTypeError(f"expected a count from 1 to {SEEDS_MAX:,}, not {text!r}")
     return int(text)
+
+
+def _servers(text: str) -> list[Address]:
+    if not (re.search(r":(\d+|\*)|/", text) and (found := addresses_in(text))):
+        raise argparse.ArgumentTypeError("expected HOST:PORT, a redis:// URL or a socket's path")
+    return found
 
 
 def _variable(text: str) -> tuple[str, str]:

@@ -10,12 +10,14 @@ from typing import Any
 
 import pytest
 
-from redislab.testing import options, session
-from redislab.testing.addresses import ports_of
+from redislab.testing import options
+from redislab.testing.addresses import addresses_in, is_lab
+from redislab.testing.variables import PLUGIN_NAME
 
 _SHADOWED = (
     "Your own fixture redis_url hides redislab's, and leads to another server. Use redislab_url"
-    " instead, or return it from your fixture. If you need that server too, rename your fixture."
+    " instead, or return it from your fixture. If you need that server too, rename your fixture,"
+    " and name the server with --redislab-allow=HOST:PORT."
 )
 _PARAMETER = (
     "The test's parameter redis_url hides redislab's fixture, and leads to another server than its"
@@ -60,8 +62,13 @@ def _has_lab(item: pytest.Function) -> bool:
 
 
 def _require_lab(item: pytest.Function, request: pytest.FixtureRequest) -> None:
-    url, addresses = str(request.getfixturevalue("redis_url")), session.addresses(item.config)
-    if not (addresses and any(f":{port}" in url for port in ports_of(addresses))):
+    url = str(request.getfixturevalue("redis_url"))
+    variables = item.config.pluginmanager.get_plugin(PLUGIN_NAME)
+    if variables and "redis_lab" not in item.fixturenames:
+        is_elsewhere = variables.guard.other_server(url) is not None
+    else:
+        is_elsewhere = not any(map(is_lab, addresses_in(url)))
+    if is_elsewhere:
         pytest.fail(_PARAMETER if _is_parameter(item) else _SHADOWED, pytrace=False)
 
 

@@ -72,4 +72,5 @@ def deployments(monkeypatch):
                 self.lab.close()
 
     monkeypatch.setattr("redislab.deployment.Deployment", SimulatedDeployment)
+    monkeypatch.setattr("redislab.worlds.real.ports._own_ports", {7000, 7001, 7002})
     return made

@@ -1,8 +1,9 @@
-"""No test reaches a server that a variable of `--redislab-env` has led to, apart from the lab.
+"""Under `--redislab-env`, no test reaches a Redis server but redislab's, or one that is allowed.
 
-That server is always one that these tests have started. Other addresses are only parsed.
+That other server is always one that these tests have started. Other addresses are only parsed.
 """
 
+import socket
 from importlib.metadata import PathDistribution
 from tempfile import TemporaryDirectory
 from types import SimpleNamespace
@@ -10,129 +11,242 @@ from types import SimpleNamespace
 import pytest
 import redis
 
-from redislab.deployment import Addresses
-from redislab.testing.addresses import Address, is_same, other_addresses
-from tests.servers import real_server
+from redislab.testing.addresses import Address, addresses_in, is_closed, is_same
+from redislab.worlds.real import ports
+from tests.prerequisites import needs
+from tests.servers import started
 
-CHANGE = 'os.environ["MY_URL"] = "redis://:secret@usual.invalid:6379/0"'
-PLACES = {
-    "conftest": [],
-    "configure": [],
-    "module": ["import"],
-    "session_fixture": ["import"],
-    "autouse_fixture": ["import"],
-    "test": ["import", "flush", "flush", "flush", "second", "flush"],
-    "failing_test": ["import", "flush", "flush", "flush", "second", "flush"],
-    "teardown": ["import", "flush", "first", "flush", "flush", "second", "flush"],
-}
-CONFTEST = """
-import os, pytest
-{conftest}
-
-def pytest_configure(config):
-    {configure}
-
-@pytest.fixture(scope="session", autouse=True)
-def a_settings():
-    {session_fixture}
-
-@pytest.fixture(autouse=True)
-def b_settings():
-    {autouse_fixture}
-
-@pytest.fixture(autouse=True)
-def flush(b_settings):
-    print("\\nRAN flush", os.environ["MY_URL"])
-    yield
-    print("\\nRAN flush", os.environ["MY_URL"])
+OPTIONS = "-p redislab.testing --redislab-env=MY_URL --redislab-topology=single --tb=short -rA"
+HELPERS = """
+import asyncio, atexit, os, socket, subprocess, sys, threading, pytest, redis, redis.asyncio
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from unittest import mock
+URL, PORT, PATH = {real.url!r}, {real.port}, {real.path!r}
+def flush(url=None): redis.from_url(url or os.environ["MY_URL"]).flushall()
+def hidden(url):
+    try: flush(url)
+    except RuntimeError as error: print("HIDDEN", error)
 """
-TESTS = """
-import os, pytest
-{module}
+
 
 @pytest.fixture
-def untidy():
-    yield
-    {teardown}
-
-@pytest.mark.xfail(strict=False)
-def test_first(untidy):
-    {test}
-    {failing_test}
-    assert {failing_test!r} == "pass"
-    print("\\nRAN first", os.environ["MY_URL"]) if {test!r} == "pass" else None
-
-def test_second():
-    print("\\nRAN second", os.environ["MY_URL"])
-"""
-OPTIONS = "-p redislab.testing --redislab-env=MY_URL --redislab-topology=single --tb=short -rA"
-
-
-def write_project(project, place):
-    code = dict.fromkeys(PLACES, "pass") | {place: CHANGE}
-    project.makeini("[pytest]\nfilterwarnings = ignore::redislab.testing.NoEvidenceWarning")
-    project.makeconftest(CONFTEST.format(**code))
-    project.makepyfile(test_later='import os; print("\\nRAN import", os.environ["MY_URL"])')
-    return TESTS.format(**code)
+def real():
+    """Start a developer's server. `connections()` counts those of other clients."""
+    with TemporaryDirectory() as folder, ports.port_block() as block:  # a short path
+        port = next(each for each in block if ports.can_bind(each))  # which no lab has had
+        options = ["--port", str(port), "--bind", "127.0.0.1", "--unixsocket", f"{folder}/s"]
+        with (
+            started([needs("redis-server"), "--save", "", *options], port) as server,
+            redis.Redis(server.host, port) as admin,
+        ):
+            before = admin.info()["total_connections_received"]
+            yield SimpleNamespace(
+                port=port,
+                url=f"redis://{server.host}:{port}",
+                path=f"{folder}/s",
+                connections=lambda: admin.info()["total_connections_received"] - before,
+            )
 
 
-@pytest.mark.parametrize(("place", "expected"), PLACES.items())
-def test_nothing_else_runs_with_a_changed_variable(run, project, deployments, place, expected):
-    """That also protects child processes and uvloop, whose connections the guard can't see."""
-    result = run(write_project(project, place), "--redislab-env=MY_URL -s")
-    output = result.stdout.str() + result.stderr.str()
-    ran = [line.split()[1:] for line in result.outlines if line.startswith("RAN ")]
-    assert ran == [[name, deployments[0].url] for name in expected]
-    assert result.ret != 0
-    assert "a change that would lead MY_URL to usual.invalid:6379" in output
-    assert "secret" not in output.replace(CHANGE, "")
+@pytest.fixture
+def closed_port():
+    """Return a port that is bound, so that no server can take it, but where nobody listens."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield reserved.getsockname()[1]
 
 
-@pytest.mark.parametrize("change", [CHANGE, "del os.environ['MY_URL']", "os.putenv('MY_URL', '')"])
-def test_a_hidden_change_has_no_effect_and_fails_the_next_test(run, deployments, change):
-    source = f"""
-        import contextlib, os
-        with contextlib.suppress(Exception): {change}
-        def test_first(): pass
-        def test_second(redis_url): assert os.environ["MY_URL"] == redis_url
-    """
-    result = run(source, "--redislab-env=MY_URL")
+def hiding_tests(ways):
+    """Return a test for each way, which hides the error as an application's fallback would."""
+    return "".join(
+        f"def test_{name}(monkeypatch, request):\n    with suppress(Exception):\n        {code}\n"
+        for name, code in ways.items()
+    )
+
+
+def outcomes_of(result):
+    """Return the outcome of each test that hasn't passed, from the short summary."""
+    lines = [line.split() for line in result.outlines if line.startswith(("FAILED ", "ERROR "))]
+    return {words[1].partition("::test_")[2]: words[0] for words in lines}
+
+
+@pytest.mark.redis
+def test_no_client_reaches_another_server_wherever_it_got_the_address(project, monkeypatch, real):
+    monkeypatch.setenv("CACHE_URL", f"redis://:secret@localhost:{real.port}/2")
+    project.makepyfile(local_settings=f"URL = {real.url!r}")
+    ways = {
+        "second_variable": "flush(os.environ['CACHE_URL'])",
+        "settings_file": "import local_settings; flush(local_settings.URL)",
+        "patched": "monkeypatch.setenv('MY_URL', URL); flush()",
+        "unset": "monkeypatch.delenv('MY_URL'); flush(os.environ.get('MY_URL', URL))",
+        "name": "redis.Redis('LocalHost', PORT).flushall()",
+        "mapped": "redis.Redis('::ffff:127.0.0.1', PORT).flushall()",
+        "unix": "redis.Redis(unix_socket_path=PATH).flushall()",
+        "asyncio": "asyncio.run(redis.asyncio.from_url(URL).flushall())",
+        "asyncio_name": "asyncio.run(redis.asyncio.Redis(host='localhost', port=PORT).flushall())",
+        "asyncio_unix": "asyncio.run(redis.asyncio.Redis(unix_socket_path=PATH).flushall())",
+        "thread": "ThreadPoolExecutor().submit(flush, URL).exception()",
+        "sentinel": "redis.Sentinel([('127.0.0.1', PORT)]).discover_master('main')",
+        "cluster": "redis.RedisCluster.from_url(URL)",
+        "subclass": "redis.ConnectionPool(connection_class=Own, port=PORT).get_connection()",
+        "traced": "monkeypatch.setattr(socket.socket, 'connect', traced); flush(URL)",
+        "valkey": "import valkey; valkey.from_url(URL).flushall()",
+        "coredis": "asyncio.run(with_coredis())",
+        "labs_loop": "request.getfixturevalue('redis_lab').run(redis.asyncio.from_url(URL).ping())",
+        "skipped": "hidden(URL); pytest.skip()",
+        "xfailed": "hidden(URL); pytest.xfail()",
+    }
+    project.makepyfile(f"""{HELPERS.format(real=real)}
+class Own(redis.Connection):
+    def _connect(self): return socket.create_connection((self.host, self.port))
+def traced(self, address, connect=socket.socket.connect): return connect(self, address)
+async def with_coredis(url=URL):
+    import coredis
+    async with coredis.Redis.from_url(url) as client: await client.flushall()
+def late(): threading.main_thread().join(); hidden(URL)
+threading.Thread(target=late).start()
+atexit.register(lambda: (print("AT EXIT", os.environ["MY_URL"]), hidden(URL)))
+{hiding_tests(ways)}
+def test_lab(): flush(); asyncio.run(with_coredis(os.environ["MY_URL"]))
+""")
+    result = project.runpytest_subprocess(*OPTIONS.split())
+    assert real.connections() == 0
+    assert outcomes_of(result) == dict.fromkeys(ways, "FAILED")
+    refusal = f"HIDDEN redislab refused a connection to * --redislab-allow=127.0.0.1:{real.port}"
+    result.stdout.fnmatch_lines(["*1 passed*", refusal, "AT EXIT redis://127.0.0.1:*", refusal])
+    assert "secret" not in result.stdout.str()
+
+
+@pytest.mark.redis
+def test_a_hidden_refusal_during_collection_fails_the_next_test(run, real):
+    tests = "hidden(URL)\ndef test_first(): pass\ndef test_second(): flush()"
+    result = run(HELPERS.format(real=real) + tests, OPTIONS)
     result.assert_outcomes(errors=1, passed=1)
-    result.stdout.fnmatch_lines(["redislab refused a change that would lead MY_URL to *"])
+    assert real.connections() == 0
+    with redis.from_url(real.url) as client:
+        assert client.ping()  # the caller of `pytest.main` is free again
 
 
-def test_a_test_may_change_a_variable_for_itself(run, project, deployments):
-    source = """
+@pytest.mark.redis
+def test_neither_a_child_process_nor_uvloop_gets_another_server(project, real, closed_port):
+    patched = "monkeypatch.setenv('MY_URL', URL); "
+    ways = {
+        "subprocess": f"{patched}subprocess.run(CHILD)",
+        "own_environment": "subprocess.run(CHILD, env={**os.environ, 'MY_URL': URL})",
+        "system": f"{patched}os.system(shlex.join(CHILD))",
+        "posix_spawn": f"{patched}os.waitpid(os.posix_spawn(CHILD[0], CHILD, os.environ), 0)",
+        "multiprocessing": f"{patched}multiprocessing.get_context('spawn').Process().start()",
+        "start_of_uvloop": f"{patched}in_uvloop()",
+        "change_under_uvloop": "uvloop.run(changing(monkeypatch))",
+        "patch_dict": "with mock.patch.dict(os.environ, MY_URL=URL): in_uvloop()",
+    }
+    project.makepyfile(f"""{HELPERS.format(real=real)}
+import multiprocessing, shlex, uvloop
+CHILD = [sys.executable, "-c", "import os, redis; redis.from_url(os.environ['MY_URL']).flushall()"]
+async def flush_async(): await redis.asyncio.from_url(os.environ["MY_URL"]).flushall()
+async def changing(monkeypatch): monkeypatch.setenv("MY_URL", URL); await flush_async()
+def in_uvloop(): uvloop.run(flush_async())
+def test_settings(monkeypatch): monkeypatch.setenv("MY_URL", URL); asyncio.run(asyncio.sleep(0))
+{hiding_tests(ways)}
+def test_the_lab_is_fine(monkeypatch):
+    with mock.patch.dict(os.environ, OTHER="1"): pass
+    monkeypatch.setenv("MY_URL", os.environ["MY_URL"] + "/1")
+    in_uvloop(); subprocess.run(CHILD, check=True); subprocess.run(CHILD[:2] + [""], env={{}})
+@pytest.mark.parametrize("url", ["redis://localhost:{closed_port}", "memory://"])
+def test_no_server_is_fine(monkeypatch, url):
+    monkeypatch.setenv("MY_URL", url); subprocess.run(CHILD[:2] + [""], check=True)
+""")
+    result = project.runpytest_subprocess(*OPTIONS.split())
+    assert real.connections() == 0
+    assert outcomes_of(result) == dict.fromkeys(ways, "FAILED")
+    result.stdout.fnmatch_lines([f"*child process, because MY_URL leads to 127.0.0.1:{real.port}*"])
+
+
+@pytest.mark.redis
+def test_closed_ports_other_services_and_other_labs_are_open_to_tests(
+    run, project, real, closed_port
+):
+    project.makeconftest(f"""
         import os, pytest
-        from unittest import mock
 
         @pytest.fixture
-        def production():
-            with mock.patch.dict(os.environ, MY_URL="redis://production.invalid"):
-                yield
+        def down(monkeypatch):
+            monkeypatch.setenv("MY_URL", "redis://localhost:{closed_port}")
 
-        @pytest.fixture
-        def flush(monkeypatch):
-            yield
-            assert os.environ["MY_URL"].endswith(":7000")
+        @pytest.fixture(scope="module")
+        def redis_url():
+            return "redis://localhost:{closed_port}"
+    """)
+    source = f"""{HELPERS.format(real=real)}
+from redislab.deployment import Deployment
+def database(*_): socket.create_connection(("127.0.0.1", PORT)).close()
+def test_down(down):
+    with pytest.raises(redis.ConnectionError, match="refused"): flush()
+def test_own_url(redis_url):
+    with pytest.raises(redis.ConnectionError): asyncio.run(redis.asyncio.from_url(redis_url).ping())
+def test_no_socket_file():
+    with pytest.raises(redis.ConnectionError, match="No such file"): flush(f"unix://{{PATH}}2")
+def test_database(): database()
+def test_database_in_a_callback(): redis.from_url(os.environ["MY_URL"]).transaction(database)
+def test_database_in_anyio():
+    import anyio
+    async def connect(): await (await anyio.connect_tcp("127.0.0.1", PORT)).aclose()
+    asyncio.run(connect())
+def test_second_lab():
+    with socket.create_server(("127.0.0.1", 0)) as free: port = free.getsockname()[1]
+    with Deployment("single", port=port) as second:
+        flush(second.url); redis.Redis(*second.addresses.nodes[0]).flushall()
+"""
+    run(source, OPTIONS).assert_outcomes(passed=7)
+    assert real.connections() == 3
 
-        def test_set(flush, monkeypatch, request):
-            monkeypatch.setenv("MY_URL", "redis://usual.invalid")
-            monkeypatch.setenv("MY_PORT", "6379")
-            request.getfixturevalue("tmp_path")
-            assert "usual" in os.environ["MY_URL"]
 
-        def test_deleted(monkeypatch):
-            monkeypatch.delenv("MY_URL")
+@pytest.mark.redis
+@pytest.mark.parametrize(
+    ("allowed", "refused"),
+    [("localhost:{port}", "unix"), ("{url}/0", "unix"), ("127.0.0.1:*", "unix"), ("{path}", "tcp")],
+)
+def test_the_option_allows_only_its_server(run, real, allowed, refused):
+    tests = "def test_tcp(): flush(URL)\ndef test_unix(): flush('unix://' + PATH)"
+    option = f"--redislab-allow={allowed.format(**vars(real))}"
+    result = run(HELPERS.format(real=real) + tests, f"{OPTIONS} {option}")
+    assert (outcomes_of(result), real.connections()) == ({refused: "FAILED"}, 1)
 
-        def test_twice(production, tmp_path, flush, monkeypatch):
-            assert "production" in os.environ["MY_URL"]
-            monkeypatch.setenv("MY_URL", "redis://usual.invalid")
 
-        def test_afterward(redis_url):
-            assert (os.environ["MY_URL"], os.environ["MY_PORT"]) == (redis_url, "7000")
-    """
-    run(source, "--redislab-env=MY_URL --redislab-env=MY_PORT=port").assert_outcomes(passed=4)
+@pytest.mark.parametrize("text", ["6380", "cache", "", "postgres://db:5432"])
+def test_the_option_needs_an_address(run, text):
+    result = run("", f"--redislab-allow={text}")
+    result.stderr.fnmatch_lines(["*--redislab-allow: expected HOST:PORT*"])
+
+
+@pytest.mark.redis
+def test_an_xdist_worker_has_the_same_rule(project, monkeypatch, real):
+    monkeypatch.delenv("PYTEST_XDIST_WORKER", raising=False)
+    project.makepyfile(f"""{HELPERS.format(real=real)}
+@pytest.fixture
+def redis_url(): return URL
+def test_other(): flush(URL)
+def test_own_url(redis_url): pass
+def test_allowed(): flush("unix://" + PATH)
+def test_lab(): flush()
+""")
+    allowed = f"--redislab-allow={real.path}"
+    result = project.runpytest_subprocess(*OPTIONS.split(), allowed, "-pxdist", "-n1")
+    assert real.connections() == 1
+    assert outcomes_of(result) == {"other": "FAILED", "own_url": "ERROR"}
+
+
+@pytest.mark.redis
+def test_a_default_port_is_guarded_against_any_code(run, monkeypatch, real):
+    monkeypatch.setattr("redislab.testing.guard.DEFAULT_PORTS", (real.port,))
+    monkeypatch.setattr("redislab.testing.addresses.DEFAULT_PORTS", (real.port,))
+    ways = {
+        "raw": "socket.create_connection(('localhost', PORT))",
+        "unset": "monkeypatch.delenv('MY_URL'); subprocess.run([sys.executable, '-c', ''])",
+    }
+    result = run(HELPERS.format(real=real) + hiding_tests(ways), OPTIONS)
+    assert (outcomes_of(result), real.connections()) == (dict.fromkeys(ways, "FAILED"), 0)
 
 
 @pytest.mark.parametrize("how", ["-p", "entry point", "-p before ours"])
@@ -176,211 +290,44 @@ def test_another_database_and_a_change_after_the_last_test_are_fine(run, deploym
     assert run(source, "--redislab-env=MY_URL").ret == 0
 
 
-@pytest.fixture
-def real():
-    """Start the server that no test may reach. `connections()` counts those of other clients."""
-    with (
-        TemporaryDirectory() as folder,  # short enough for a socket's path
-        real_server("--unixsocket", f"{folder}/s") as server,
-        redis.Redis(server.host, server.port) as admin,
-    ):
-        before = admin.info()["total_connections_received"]
-        yield SimpleNamespace(
-            port=server.port,
-            url=f"redis://{server.host}:{server.port}",
-            path=f"{folder}/s",
-            connections=lambda: admin.info()["total_connections_received"] - before,
-        )
-
-
-def outcomes_of(result):
-    """Return the outcome of each test that hasn't passed, from the short summary."""
-    lines = [line.split() for line in result.outlines if line.startswith(("FAILED ", "ERROR "))]
-    return {words[1].partition("::test_")[2]: words[0] for words in lines}
-
-
-@pytest.mark.redis
-def test_no_way_leads_to_an_address_from_before_the_run(project, monkeypatch, real):
-    monkeypatch.setenv("MY_URL", f"redis://:secret@localhost:{real.port}/2")
-    monkeypatch.setenv("SOCKET", f"unix://{real.path}?db=1")
-    ways = {
-        "ip": "flush(URL)",
-        "name": "redis.Redis('LocalHost', PORT).flushall()",
-        "mapped": "redis.Redis('::ffff:127.0.0.1', PORT).flushall()",
-        "unix": f"redis.Redis(unix_socket_path={real.path!r}).flushall()",
-        "asyncio": "asyncio.run(redis.asyncio.from_url(URL).flushall())",
-        "asyncio_name": "asyncio.run(redis.asyncio.Redis(host='localhost', port=PORT).flushall())",
-        "raw": "with socket.socket() as raw: raw.connect_ex(('localhost', PORT))",
-        "thread": "ThreadPoolExecutor().submit(flush, URL).exception()",
-        "sentinel": "redis.Sentinel([('127.0.0.1', PORT)]).discover_master('main')",
-        "cluster": "redis.RedisCluster.from_url(URL)",
-        "skipped": "hidden(URL); pytest.skip()",
-        "xfailed": "hidden(URL); pytest.xfail()",
-        "patched": "monkeypatch.setenv('MY_URL', URL); flush(URL)",
-    }
-    tests = "".join(
-        f"def test_{name}(monkeypatch):\n    with suppress(Exception):\n        {code}\n"
-        for name, code in ways.items()
-    )
-    project.makepyfile(f"""
-import asyncio, atexit, os, socket, threading, pytest, redis, redis.asyncio
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-URL, PORT = {real.url!r}, {real.port}
-def flush(url): redis.from_url(url).flushall()
-def hidden(url):
-    try: flush(url)
-    except RuntimeError as error: print("HIDDEN", error)
-def late(): threading.main_thread().join(); hidden(URL)
-threading.Thread(target=late).start()
-atexit.register(lambda: (print("AT EXIT", os.environ["MY_URL"]), hidden(URL)))
-def test_lab(): flush(os.environ["MY_URL"])
-{tests}""")
-    result = project.runpytest_subprocess(*OPTIONS.split(), "--redislab-env=SOCKET")
-    assert real.connections() == 0
-    assert outcomes_of(result) == dict.fromkeys(ways, "FAILED")
-    refusal = "HIDDEN redislab refused a connection to *, because MY_URL had that address before*"
-    result.stdout.fnmatch_lines(["*1 passed*", refusal, "AT EXIT redis://127.0.0.1:*", refusal])
-    assert "secret" not in result.stdout.str()
-
-
-SHOP = """
-import os, redis
-cache = redis.from_url(os.environ.get("MY_URL") or {default!r})
-"""
-RELOAD = "importlib.reload(shop)"
-ENDED = "the monkeypatch that set that address has ended"
-
-
-@pytest.mark.redis
 @pytest.mark.parametrize(
-    ("first", "expected", "cause"),
+    ("field", "value", "expected"),
     [
-        # An application factory that calls `load_dotenv(override=True)`.
-        (f"os.environ['MY_URL'] = URL; {RELOAD}; shop.cache.flushall()", 1, "lead MY_URL to"),
-        ("with suppress(Exception): os.environ['MY_URL'] = URL\n    flush()", 1, "about to get"),
-        (f"patch.setenv('MY_URL', URL); {RELOAD}", 1, ENDED),
-        (f"patch.delenv('MY_URL'); {RELOAD}", 1, "a module was imported while MY_URL was unset"),
-        ("patch.delenv('MY_URL'); flush()", 1, "MY_URL is unset"),
-        ("patch.setenv('MY_PORT', URL.split(':')[2]); shop.cache = redis.from_url(URL)", 1, ENDED),
-        (f"patch.setenv('MY_URL', URL); {RELOAD}; patch.undo(); {RELOAD}", 0, ""),
-        (f"patch.delenv('MY_URL'); {RELOAD}; patch.undo(); {RELOAD}", 0, ""),
-    ],
-)
-def test_no_test_reaches_an_address_that_an_application_has_kept(
-    run, project, real, first, expected, cause
-):
-    project.makepyfile(shop=SHOP.format(default=real.url))
-    source = f"""
-import importlib, os, redis, shop
-from contextlib import suppress
-URL = {real.url!r}
-def flush(): redis.from_url(URL).flushall()
-def test_first(monkeypatch):
-    patch = monkeypatch
-    {first}
-def test_next(): shop.cache.flushall()
-"""
-    result = run(source, f"{OPTIONS} --redislab-env=MY_PORT=port")
-    assert real.connections() == 0
-    result.assert_outcomes(failed=expected, passed=2 - expected)
-    assert cause in result.stdout.str()
-    with redis.from_url(real.url) as client:
-        assert client.ping()  # the caller of `pytest.main` is free again
-
-
-@pytest.mark.redis
-def test_a_test_may_connect_to_what_it_has_patched_in_and_to_other_services(run, project, real):
-    project.makeconftest("""
-        import os, pytest
-        from unittest import mock
-
-        @pytest.fixture
-        def tidy():
-            with mock.patch.dict(os.environ, OTHER="1"): pass  # sets every variable again
-    """)
-    source = f"""
-        import os, socket, pytest, redis
-        from unittest import mock
-
-        def ping(): assert redis.from_url(os.environ["MY_URL"]).ping()
-
-        @pytest.fixture
-        def own(monkeypatch):
-            monkeypatch.setenv("MY_URL", {real.url!r})
-            yield
-            redis.from_url({real.url!r}).ping()
-
-        def test_a_second_redis():
-            with mock.patch.dict(os.environ, OTHER="1"): pass
-            redis.from_url({real.url!r}).ping()
-
-        def test_no_redis_client(monkeypatch):
-            monkeypatch.delenv("MY_URL")
-            socket.create_connection(("127.0.0.1", {real.port})).close()
-
-        def test_patched(monkeypatch): monkeypatch.setenv("MY_URL", {real.url!r}); ping()
-        def test_fixture(own, tidy): ping()
-
-        @mock.patch.dict(os.environ, MY_URL={real.url!r})
-        def test_decorated(): ping()
-    """
-    run(source, OPTIONS).assert_outcomes(passed=5)
-    assert real.connections() == 6
-
-
-@pytest.mark.redis
-def test_an_xdist_worker_knows_the_address_from_before_the_run(project, monkeypatch, real):
-    monkeypatch.setenv("MY_URL", real.url)
-    monkeypatch.delenv("PYTEST_XDIST_WORKER", raising=False)
-    project.makepyfile(f"""
-        import os, pytest, redis
-
-        @pytest.fixture(scope="module")
-        def settings(): os.environ["MY_URL"] = {real.url!r}
-
-        def test_kept(): redis.from_url({real.url!r}).flushall()
-        def test_changed(settings): pass
-        def test_lab(): redis.from_url(os.environ["MY_URL"]).flushall()
-    """)
-    result = project.runpytest_subprocess(*OPTIONS.split(), "-pxdist", "-n1")
-    assert real.connections() == 0
-    assert outcomes_of(result) == {"kept": "FAILED", "changed": "ERROR"}
-    result.stdout.fnmatch_lines(["*MY_URL had that address before the run*"])
-
-
-@pytest.mark.parametrize(
-    ("field", "value", "elsewhere"),
-    [
-        ("url", "", ""),
-        ("url", "redis://127.0.0.1:7000/3?socket_timeout=1&retry_on_error=a,b", ""),
-        ("url", "redis://app:p,w@LOCALHOST:7001", ""),
-        ("url", "sentinel://127.0.0.1:7003;sentinel://localhost:7003/0", ""),
-        ("url", "redis://host.docker.internal:7000", ""),
-        ("url", "redis://:secret@127.0.0.1:70001", "127.0.0.1:70001"),
+        ("url", "", "localhost:6379 localhost:26379"),
+        ("url", "redis://127.0.0.1:7000/3?socket_timeout=1&retry_on_error=a,b", "127.0.0.1:7000"),
+        ("url", "redis://app:p,w@LOCALHOST:7001", "localhost:7001"),
         ("url", " rediss://Cache:7000/0?password=a@b\n", "cache:7000"),
         ("url", "redis://localhost", "localhost:6379 localhost:26379"),
         ("url", "redis://:6380", "localhost:6380"),
-        ("url", "redis://[::1]:6380/0", "::1:6380"),
+        ("url", "redis://[::1]:6380/0", "[::1]:6380"),
         ("url", "redis://:p/w@usual:7000", "usual:7000"),
         ("url", "redis://:x@a:1?db=1;redis://:y@b:2", "a:1 b:2"),
         ("url", "redis+sentinel://a:1,b:2/main/0", "a:1 b:2"),
+        ("url", "async+redis://a:1", "a:1"),
         ("url", "unix://:secret@/run/my%20redis.sock?db=1", "/run/my redis.sock"),
         ("url", "redis+socket:///run/redis.sock", "/run/redis.sock"),
+        ("url", "memory://", ""),
         ("host", "localhost", ""),
-        ("host", "cache", "cache:6379 cache:26379"),
-        ("host", "fd00::1", "fd00::1:6379 fd00::1:26379"),
-        ("port", "7000", ""),
-        ("port", "6379", "*:6379"),
-        ("nodes", "127.0.0.1:7002, 127.0.0.1:6379", "127.0.0.1:6379"),
+        ("host", "192.0.2.1", "192.0.2.1:6379"),
+        ("port", "7000", "localhost:7000"),
+        ("port", "", "localhost:6379"),
+        ("nodes", "127.0.0.1:7002, 127.0.0.1:6379", "127.0.0.1:7002 127.0.0.1:6379"),
         ("sentinels", '["a:1", "b:2"]', "a:1 b:2"),
     ],
 )
-def test_a_variable_leads_elsewhere_only_with_another_host_or_port(field, value, elsewhere):
-    host = "127.0.0.1"
-    url, reader = f"redis://{host}:7000", f"redis://{host}:7001"
-    addresses = Addresses(url, host, 7000, ((host, 7003),), "main", ((host, 7002),), reader)
-    assert " ".join(map(str, other_addresses(value, field, addresses))) == elsewhere
+def test_a_variable_leads_to_its_hosts_and_ports(field, value, expected):
+    assert " ".join(map(str, addresses_in(value, field))) == expected
+
+
+@pytest.mark.parametrize("has_table", [True, False])
+def test_only_a_port_of_this_machine_is_known_to_be_closed(monkeypatch, tmp_path, has_table):
+    if not has_table:
+        monkeypatch.setattr(ports, "TCP_TABLE", tmp_path / "tcp")
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port = server.getsockname()[1]
+        assert not is_closed(Address("localhost", port))
+    assert is_closed(Address("localhost", port))
+    assert not is_closed(Address("192.0.2.1", port))
 
 
 @pytest.mark.parametrize(
@@ -389,7 +336,7 @@ def test_a_variable_leads_elsewhere_only_with_another_host_or_port(field, value,
         (("localhost", 1), ("::1", 1), True),
         (("0.0.0.0", 1), ("127.0.0.2", 1), True),
         (("192.0.2.1", 1), ("::ffff:192.0.2.1", 1), True),
-        (("*", 1), ("192.0.2.1", 1), True),
+        (("localhost", -1), ("127.0.0.1", 1), True),
         (("/run/x/../s", 0), ("/run/s", 0), True),
         (("localhost", 1), ("localhost", 2), False),
         (("localhost", 1), ("192.0.2.1", 1), False),

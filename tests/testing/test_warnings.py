@@ -102,7 +102,7 @@ def test_no_fixture_gets_a_url_that_leads_past_the_lab(run, deployments, scope, 
 
         @pytest.fixture(scope="{scope}")
         def redis_url():
-            return "redis://usual.invalid"
+            return "redis://192.0.2.1"
 
         @pytest.fixture(scope="{scope}", autouse={is_autouse})
         def client(redis_url):
@@ -146,8 +146,6 @@ def test_a_users_own_url_may_lead_to_any_address_of_the_lab(run, deployments):
     found = failures_in(run(source))
     assert [*found] == ["test_6379"]
     assert "Your own fixture redis_url hides redislab's" in found["test_6379"]
-    with_variable = run(source, "--redislab-env=MY_URL -k without_faults")
-    assert [*failures_in(with_variable)] == ["test_without_faults_6379"]
 
 
 def test_reports_have_the_counts_and_the_later_commands(run):

@@ -27,7 +27,7 @@ from redislab.wire.requests import ProtocolError, RequestParser
 from redislab.worlds.base import Address
 from redislab.worlds.real import descriptors
 from redislab.worlds.real.loop_thread import LoopThread
-from redislab.worlds.real.ports import LOCALHOST, free_port
+from redislab.worlds.real.ports import LOCALHOST, chosen_port, free_port
 from redislab.worlds.real.relay import TICK_SECONDS, drain_sockets
 from redislab.worlds.real.syn_filter import EVERYONE, SynFilter
 
@@ -145,7 +145,8 @@ class Endpoint:
 
     def listen(self, resolve: Resolve, port: int = 0) -> Address:
         """Listen on one more port, whose connections go elsewhere, and return its address."""
-        address, accept = (self._host, port or free_port()), partial(self._make_protocol, resolve)
+        address = (self._host, chosen_port(port) or free_port())
+        accept = partial(self._make_protocol, resolve)
         serving = self.thread.loop.create_server(accept, *address, backlog=511, ssl=self._tls)
         self._servers.append(self.thread.call(serving))
         self._syn_filters.append(syn_filter := SynFilter())

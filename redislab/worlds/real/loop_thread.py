@@ -13,6 +13,7 @@ import asyncio
 import concurrent.futures
 import contextlib
 import socket
+import sys
 import threading
 from collections.abc import Callable, Coroutine
 from contextvars import Context, ContextVar, copy_context
@@ -178,6 +179,7 @@ class _OwnedLoop:
         port: int | None = None,
         **options: Any,
     ) -> tuple[Any, Any]:
+        sys.audit("redislab.connect", None, (host, port))  # uvloop raises no "socket.connect"
         connect = super().create_connection  # type: ignore[misc]
         owner = CURRENT_OWNER.get()
         if owner is None or host is None or port is None:

@@ -16,6 +16,7 @@ import os
 import socket
 from collections.abc import Iterator
 from contextvars import ContextVar
+from pathlib import Path
 from threading import Lock
 
 from redislab.worlds.base import BUS_PORT_OFFSET
@@ -30,6 +31,8 @@ BLOCK_COUNT = 99
 # later, whereas a source port is only needed for one connection.
 SERVER_PORT_BLOCKS = 6
 SOURCE_PORT_BLOCKS = 1
+TCP_TABLE = Path("/proc/net/tcp")
+_LISTEN = "0A"  # the state, as that table has it
 
 
 class PortBlocks:
@@ -126,6 +129,7 @@ class PortAllocator:
 
 
 _known_ports: ContextVar[dict[str, int] | None] = ContextVar("redislab_ports", default=None)
+_own_ports: set[int] = set()
 _port_blocks = PortBlocks()
 _server_port_allocator = PortAllocator(_port_blocks, SERVER_PORT_BLOCKS)
 _source_port_allocator = PortAllocator(_port_blocks, SOURCE_PORT_BLOCKS)
@@ -146,7 +150,20 @@ def free_port(*, with_bus: bool = False) -> int:
     reserved = (_known_ports.get() or {}).values()
     while (port := _server_port_allocator.allocate(with_bus=with_bus)) in reserved:
         pass  # its node is about to start
+    _own_ports.add(port)
     return port
+
+
+def chosen_port(port: int | None) -> int | None:
+    """Return the port that a user has chosen for a server, if any, and note it as ours."""
+    if port and not is_listening(port):  # or else ours won't start
+        _own_ports.add(port)
+    return port
+
+
+def is_own_port(port: int) -> bool:
+    """Return whether this process has given a port to one of its servers."""
+    return port in _own_ports
 
 
 def node_port(name: str, *, with_bus: bool = False, is_retry: bool = False) -> int:
@@ -209,3 +226,18 @@ def can_bind(port: int) -> bool:
         except OSError:
             return False
         return True
+
+
+def is_listening(port: int) -> bool:
+    """Return whether a server listens on a port of this machine, without connecting to it."""
+    # Binding also fails beside a socket that is only bound, so Linux's tables come first.
+    if tables := [each for each in (TCP_TABLE, TCP_TABLE.with_name("tcp6")) if each.exists()]:
+        rows = (line.split() for each in tables for line in each.read_text("ascii").splitlines())
+        return any(row[3] == _LISTEN and row[1].endswith(f":{port:04X}") for row in rows)
+    for host in (LOCALHOST, ""):
+        try:
+            socket.create_server((host, port)).close()
+        except OSError as error:
+            if error.errno == errno.EADDRINUSE:
+                return True
+    return False

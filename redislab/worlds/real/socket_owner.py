@@ -15,11 +15,10 @@ from functools import partial
 from pathlib import Path
 
 from redislab.worlds.base import Address
+from redislab.worlds.real.ports import TCP_TABLE
 
 ProcessLister = Callable[[], Iterable[tuple[str, int]]]
 OwnerFinder = Callable[[Address, Address], str | None]
-
-TCP_TABLE = Path("/proc/net/tcp")
 
 _SOCK_DIAG_BY_FAMILY = 20
 _NLM_F_REQUEST = 1

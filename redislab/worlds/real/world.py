@@ -64,7 +64,7 @@ from redislab.worlds.real.datafiles import clear_directory, read_files
 from redislab.worlds.real.journal import EventJournal
 from redislab.worlds.real.loop_thread import CLOSE_SECONDS_MAX, LoopThread, Owner
 from redislab.worlds.real.node import RealNode
-from redislab.worlds.real.ports import LOCALHOST, node_port
+from redislab.worlds.real.ports import LOCALHOST, chosen_port, node_port
 from redislab.worlds.real.routes import NodeSite, Route, Routes, is_address_in_use
 from redislab.worlds.real.socket_owner import make_owner_finder
 from redislab.worlds.real.workspace import Workspace
@@ -491,7 +491,7 @@ class RealWorld(CommonWorld[RealNode]):
             raise RuntimeError("the lab is closed")
         check_program(spec)
         descriptors.require(_DESCRIPTORS_TO_START)
-        port = requested_port(spec) or node_port(
+        port = chosen_port(requested_port(spec)) or node_port(
             spec.name or str(len(self._nodes)),
             with_bus=has_bus(spec) or is_proxy(spec),
             is_retry=is_retry,
