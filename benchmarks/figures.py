@@ -170,27 +170,7 @@ def _render_headline_table(reports: Sequence[Report], *, in_chinese: bool) -> st
         counts["failed"] += counts["known"]
         counts |= {"ran": _files(_finished(results)), "files": sum(x["files"] for x in suites)}
         lines.append([text.format_map(counts) for text in SUITE_HEADLINES[in_chinese]])
-    if not lines:
-        return ""
-    table = _table(HEADLINE_HEADERS[in_chinese], lines)
-    return table if in_chinese else "\n\n".join(filter(None, [table, _headline_setups(reports)]))
-
-
-def _headline_setups(reports: Sequence[Report]) -> str:
-    """Say where the times were measured, and where Redis's own tests ran."""
-    timed, tested = {}, {}
-    for report in reports:
-        if any(row["what"] in HEADLINES for row in report.get("rows", ())):
-            timed[report["hardware"]] = None
-        if report.get("suites"):
-            python = f"CPython {report['versions']['CPython']}"
-            tested[f"{report['date']}, with {python} on {report['hardware']}"] = None
-    sentences = []
-    if timed:
-        sentences.append(f"The times are from {', or '.join(timed)}.")
-    if tested:
-        sentences.append(f"Redis's tests ran on {', and on '.join(tested)}.")
-    return " ".join(sentences)
+    return _table(HEADLINE_HEADERS[in_chinese], lines) if lines else ""
 
 
 def _render_benchmark_tables(reports: Sequence[Report], groups: Sequence[str]) -> str:

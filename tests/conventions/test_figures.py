@@ -78,24 +78,10 @@ def test_the_readmes_show_only_headlines_and_the_page_also_a_missed_target():
     for text in (page, readme, chinese):
         assert "| 0.43 s |" in text
         assert ("| 0.43\N{MULTIPLICATION SIGN} |" in text) == (text == page)
-    assert "a test machine" in page
-    assert "a test machine" in readme
+        assert ("a test machine" in text) == (text == page)
     assert "**missed**" in page
     assert "`python -m benchmarks server`" in page
     assert "nutcracker is not installed" in page
-
-
-def test_the_readme_names_only_the_hardware_behind_its_own_rows():
-    shown = RUN | {"rows": [ROW | {"what": name} for name in figures.HEADLINES]}
-    other = RUN | {"hardware": "another machine", "rows": [ROW]}
-    readme = figures.render(text_of("README.md"), [shown, other])
-    assert readme.count(RUN["hardware"]) == 1
-    assert "another machine" not in readme
-    suites = RUN | {"hardware": "a third machine", "suites": {"unit": {"files": 1, "results": []}}}
-    readme = figures.render(text_of("README.md"), [shown, suites])
-    [line] = [each for each in readme.splitlines() if "a third machine" in each]
-    assert RUN["date"] in line
-    assert "CPython 3.11" in line
 
 
 @pytest.mark.integration
