@@ -58,6 +58,24 @@ def test_folder_of_hand_ins_gives_the_grades_that_it_gave(tmp_path, monkeypatch,
     assert "unassigned/scan-e23884.pdf was not matched" in capsys.readouterr().out
 
 
+def test_decisions_and_the_last_run_are_remembered(tmp_path, monkeypatch, capsys):
+    """Version 3.1 has graded with `--missing-zero`, a dropped file, and a penalty for 4711."""
+    monkeypatch.chdir(tmp_path)
+    unpack("course-4.tar.xz")
+
+    def graded():
+        options = "--sheet 5 --students class.csv --out grades.csv --gradebook import.csv"
+        assert main(["sheets", "grade", *options.split()]) == 0
+        return Path("import.csv").read_text(encoding="utf-8-sig").splitlines()[1:]
+
+    assert graded() == ["4711,王芳,13", "4712,李明,9", "4713,Ada,0"]
+    assert "Nothing needs your attention" in capsys.readouterr().out
+    unpack("course-4.tar.xz")
+    Path("overrides-5.csv").unlink()
+    assert graded()[0] == "4711,王芳,15"
+    assert "4711 王芳 had 13 of 15, and now has 15 of 15" in capsys.readouterr().out
+
+
 def test_store_is_converted_once_and_stays_untouched(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     unpack("course-2.tar.xz")

@@ -169,6 +169,14 @@ test("a file of format 2 loads whole", async () => {
   });
 });
 
+test("a file of format 3 loads whole", async () => {
+  const content = read("tests/stored/files/progress-3.json");
+  await open();
+  assert.equal(await loadFile(content), ADDED);
+  const [saved, work] = [await saveFile(), content].map((text) => JSON.parse(text));
+  assert.deepEqual({ ...saved, games: saved.games.sort() }, { ...work, games: work.games.sort() });
+});
+
 /** @type {(games: object, format?: number) => string} */
 const fileOf = (games, format = 3) =>
   JSON.stringify({ kind: "redislab progress", format, ...progress({ games }) });
