@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from redislab.worlds.programs import server_here
     from redislab.worlds.sim import DeadlockError, NetworkSettings, Work
 
-__version__ = "3.0.0"
+__version__ = "3.1.0"
 
 __all__ = [
     "CacheLab",
