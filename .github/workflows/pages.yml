@@ -18,12 +18,12 @@ jobs:
       image: python:3.15-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the history tells a deleted page from a dead link
       # The container runs as another user, and the build asks Git for the repository's address.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: apt-get update && apt-get install --yes --no-install-recommends redis-server redis-sentinel nutcracker
