@@ -62,6 +62,7 @@ class Watchdog:
         self._last_progress, self._since = progress(), time.process_time()
         self._interrupted: set[FrameType] = set()
         self._tracing = ExitStack()
+        self._is_checking = False
 
     @contextmanager
     def watching(self) -> Iterator[None]:
@@ -78,6 +79,15 @@ class Watchdog:
 
     def check(self, top: FrameType) -> None:
         """Interrupt the watched code on this stack if the event loop has stalled."""
+        if self._is_checking:  # a signal in the middle of `_trace` would leave its tracing on
+            return
+        self._is_checking = True
+        try:
+            self._check(top)
+        finally:
+            self._is_checking = False
+
+    def _check(self, top: FrameType) -> None:
         if not self._has_stalled() or not (frames := self._watched_frames(top)):
             return
         if self._is_in_library(top):

@@ -209,7 +209,17 @@ def test_closed_lab_leaves_the_interpreter_as_it_was(kind, world, frozen_object)
     until(lambda: set(threading.enumerate()) <= threads, lambda: str(threading.enumerate()))
 
 
-def test_interrupted_loop_leaves_the_interpreter_as_it_was(monkeypatch):
+@pytest.mark.parametrize("signal_while_tracing_begins", [False, True])
+def test_interrupted_loop_leaves_the_interpreter_as_it_was(
+    monkeypatch, signal_while_tracing_begins
+):
+    signals = [signal.SIGVTALRM] * signal_while_tracing_begins
+
+    def settrace(function, original=sys.settrace):
+        original(function)
+        if function and signals:
+            signal.raise_signal(signals.pop())
+
     async def swallows(cache, db, key):  # catching the error makes the watchdog trace its lines
         while True:
             with suppress(BaseException):
@@ -217,9 +227,11 @@ def test_interrupted_loop_leaves_the_interpreter_as_it_was(monkeypatch):
                     key += ""
 
     monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.1)
+    monkeypatch.setattr(sys, "settrace", settrace)
     before = interpreter_state()
     with redislab.SingleLab() as lab, pytest.raises(ApplicationError, match="never finishes"):
         Application(lab, swallows).run(1)
+    assert not signals
     assert interpreter_state() == before
 
 
