@@ -126,7 +126,7 @@ def close_threadsafe(client: redis.asyncio.Redis | redis.asyncio.RedisCluster) -
             # Its loop may have been closed since the check.
             with contextlib.suppress(RuntimeError):
                 writer._loop.call_soon_threadsafe(connection._close)
-    if isinstance(client, redis.asyncio.Redis):
+    if isinstance(client, redis.asyncio.client.Redis):
         client.connection = None  # a single-connection client warns too, unless it has none
 
 

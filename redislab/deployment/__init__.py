@@ -13,10 +13,10 @@ with Deployment() as deployment:
 
 Begin with `deployment.py`. Its URL belongs to `worlds/real/endpoint.py`, which outlives the
 labs behind it, and its faults are the lab's own (`labs/core/faults`). `access.py` has TLS and
-users, `baseline.py` the reset between tests, `kept_keys.py` the keys that a reset puts back, and
-`evidence.py` the check that a fault arrived. `command.py` is `redislab up`, which takes faults on
-the port in `control.py`. `incident_game.py` is `redislab up --incident`, and `incident_trials.py`
-is `redislab incident-test`.
+users, `baseline.py` the reset between tests, `kept_keys.py` and `kept_code.py` what a reset puts
+back, and `evidence.py` the check that a fault arrived. `command.py` is `redislab up`, which takes
+faults on the port in `control.py`. `incident_game.py` is `redislab up --incident`, and
+`incident_trials.py` is `redislab incident-test`.
 """
 
 from typing import TYPE_CHECKING

@@ -173,7 +173,7 @@ class Baseline:
             masters, users, info = self._send(
                 name, ("SENTINEL", "MASTERS"), ("ACL", "LIST"), ("INFO", "sentinel")
             )
-            for fields in map(_as_dict, masters):
+            for fields in map(as_dict, masters):
                 states += [fields[each] for each in (*_SENTINEL_FIELDS, *_SENTINEL_FIELDS_MS)]
                 states += [flag in str(fields["flags"]) for flag in ("failover", "down")]
             states += [users, info["sentinel_tilt"]]
@@ -210,6 +210,11 @@ class Baseline:
             return send()
 
 
+def as_dict(reply: Any) -> dict[Any, Any]:
+    """Return a map, which is a flat list in RESP2."""
+    return reply if isinstance(reply, dict) else dict(zip(reply[::2], reply[1::2], strict=True))
+
+
 def _commands_in(report: Mapping[str, Any]) -> set[str]:
     """Return the commands that a server has run, or all that we can undo if that's unknown."""
     used = {name.removeprefix("cmdstat_") for name in report if name.startswith("cmdstat_")}
@@ -227,8 +232,3 @@ def _user_changes(now: Sequence[str], wanted: Sequence[str]) -> list[Command]:
         *(("ACL", "DELUSER", name) for name in extra),
         *(("ACL", "SETUSER", name, *_NO_RIGHTS, *rules) for name, *rules in changed),
     ]
-
-
-def _as_dict(reply: Any) -> dict[str, object]:
-    """Return a map, which is a flat list in RESP2."""
-    return reply if isinstance(reply, dict) else dict(zip(reply[::2], reply[1::2], strict=True))

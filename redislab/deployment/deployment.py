@@ -99,7 +99,7 @@ class Deployment:
         lab: The current lab, which `reset` may replace.
         faults: The faults for that lab.
         endpoint: What listens at the URL.
-        kept_keys: The keys of pytest's wider fixtures, which `reset` puts back.
+        kept_keys: The keys, scripts and functions of pytest's wider fixtures, for each `reset`.
 
     Raises:
         OSError: The port is in use.

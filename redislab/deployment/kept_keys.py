@@ -1,10 +1,10 @@
-"""The keys that every reset puts back, such as those that a module's fixture has written.
+"""The keys, scripts and functions that every reset puts back, such as a module's fixture's.
 
-They are stored as `DUMP` payloads, so they outlive their lab, and fit one of another topology.
+Keys are stored as `DUMP` payloads, so they outlive their lab, and fit one of another topology.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import batched
 from typing import Any, NamedTuple
@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 import redis
 
 from redislab.cluster.slots import key_slot
+from redislab.deployment.kept_code import Code, Library, Script, loading_commands, read_code
 from redislab.labs.caches import CacheLab
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.lab import Lab
@@ -41,63 +42,88 @@ class Value(NamedTuple):
 Keys = Mapping[Key, Value]
 Changes = Mapping[Key, Value | None]
 """The keys that were written, and with None those that were deleted."""
+CodeChanges = Mapping[Script | Library, bytes | None]
 
 
 class Mark(NamedTuple):
-    """A lab's keys at a lab time, and the traffic that had reached it."""
+    """A lab's keys and code at a lab time, and the traffic and the scripts that had reached it."""
 
     keys: Keys
-    time: float
-    traffic: int
+    code: Code
+    time: float = 0.0
+    traffic: int = 0
+    scripts_sent: int = 0
 
 
 class KeptKeys:
     """The changes of several owners, which apply in the order in which they were made."""
 
     def __init__(self) -> None:
-        self._changes: dict[Hashable, Changes] = {}
+        self._changes: dict[Hashable, tuple[Changes, CodeChanges]] = {}
 
     def __bool__(self) -> bool:
         return bool(self._changes)
 
     def mark(self, lab: Lab, *, is_clean: bool) -> Mark:
-        """Return what a lab holds before an owner writes. A clean one has only the kept keys."""
+        """Return what a lab holds before an owner writes. A clean one has only what is kept."""
         if lab.closed:
-            return Mark({}, 0.0, 0)
-        time, traffic = lab.now, lab.faults.traffic
-        return Mark({} if is_clean and not self else _read_keys(lab), time, traffic)
+            return Mark({}, {})
+        meter = lab.backend.meter
+        if meter.scripts is None:
+            meter.scripts = []
+        mark = Mark({}, {}, lab.now, lab.faults.traffic, len(meter.scripts))
+        if is_clean and not self:
+            return mark
+        return mark._replace(keys=_read_keys(lab), code=read_code(lab, self._scripts()))
 
     def keep(self, owner: Hashable, lab: Lab, since: Mark | None) -> None:
         """Keep what clients have changed since a mark, or else since the lab started."""
-        before = since or Mark({}, 0.0, 0)
+        before = since or Mark({}, {})
         if lab.closed or lab.faults.traffic == before.traffic:
             return
-        if changes := changes_between(before.keys, _read_keys(lab), lab.now - before.time):
-            self._changes[owner] = changes
+        changes = changes_between(before.keys, _read_keys(lab), lab.now - before.time)
+        sent = dict.fromkeys((lab.backend.meter.scripts or [])[before.scripts_sent :])
+        after = read_code(lab, [*self._scripts(), *sent])
+        code: dict[Script | Library, bytes | None] = dict.fromkeys(before.code.keys() - after)
+        # A script that was there already may belong to an owner that ends sooner.
+        code |= {x: text for x, text in after.items() if text in sent or text != before.code.get(x)}
+        if changes or code:
+            self._changes[owner] = changes, code
 
     def drop(self, owner: Hashable) -> bool:
         """Forget an owner's changes, and return whether there were any."""
         return self._changes.pop(owner, None) is not None
 
     def write(self, lab: Lab) -> None:
-        """Write the keys to a lab and its replicas. Each TTL starts again.
+        """Write the keys and the code to a lab and its replicas. Each TTL starts again.
 
         Raises:
-            RuntimeError: A server refuses a key, such as one from a later version of Redis.
+            RuntimeError: A server refuses something, such as a key from a later version of Redis.
         """
-        merged = {key: value for each in self._changes.values() for key, value in each.items()}
-        if not merged:
+        lab.backend.meter.scripts = None  # a test's own aren't kept, and collecting takes time
+        if not self:
             return
+        merged = {key: value for each, _ in self._changes.values() for key, value in each.items()}
         home_of, shares = _placement(lab), defaultdict[str, dict[Key, Value]](dict)
         for key, value in merged.items():
             if value is not None and (server := home_of(key)):
                 shares[server][key] = value
-        for server, share in shares.items():
+        masters, code = lab.roles.masters(), self._code()
+        for server in filter(lab.roles.is_running, lab.roles.servers()):
+            loads = loading_commands(code, is_master=server in masters)
             try:
-                _write_to(lab, server, share)
+                if loads or server in shares:
+                    _write_to(lab, server, shares[server], loads)
             except redis.ResponseError as refusal:
-                problem = f"{server} refused the keys that earlier fixtures have written: {refusal}"
+                problem = f"{server} refused what earlier fixtures have written: {refusal}"
                 raise RuntimeError(problem) from None
+
+    def _code(self) -> Code:
+        merged = {x: text for _, each in self._changes.values() for x, text in each.items()}
+        return {place: text for place, text in merged.items() if text is not None}
+
+    def _scripts(self) -> list[bytes]:
+        return [text for place, text in self._code().items() if isinstance(place, Script)]
 
 
 def changes_between(before: Keys, after: Keys, seconds: float) -> Changes:
@@ -141,16 +167,20 @@ def _read_from(lab: Lab, server: str, database: int) -> Iterator[tuple[bytes, Va
                     yield name, Value(payload, max(ttl_ms, 0), max(expires_at_ms, 0))
 
 
-def _write_to(lab: Lab, server: str, keys: Keys) -> None:
+def _write_to(lab: Lab, server: str, keys: Keys, loads: Sequence[tuple[object, ...]]) -> None:
     replicas = lab.roles.info(server).get("connected_slaves", 0)
     with lab.roles.patient_client(server) as client:
         pipeline: Any = client.pipeline(transaction=False)
+        for command in loads:
+            pipeline.execute_command(*command)
         selected = 0
         for key, value in keys.items():
             if key.database != selected:
                 pipeline.select(selected := key.database)
             pipeline.restore(key.name, value.ttl_ms, value.payload, replace=True)
-        pipeline.wait(replicas, _REPLICA_TIMEOUT_MS).execute()
+        if replicas:  # a replica refuses WAIT
+            pipeline.wait(replicas, _REPLICA_TIMEOUT_MS)
+        pipeline.execute()
 
 
 def _placement(lab: Lab) -> Callable[[Key], str]:

@@ -80,10 +80,10 @@ def _contents(deployment: Deployment) -> dict[bytes, int]:
     """Return a hash of each key's value, for the first keys of every database."""
     found: dict[bytes, int] = {}
     for master in deployment.faults.masters():
-        with deployment.lab.client(master) as server:
+        with deployment.lab.roles.patient_client(master) as server:
             databases: Any = server.info("keyspace")
         for name in databases:
-            with deployment.lab.client(master, db=int(name.removeprefix("db"))) as client:
+            with deployment.lab.roles.patient_client(master, int(name[2:])) as client:
                 keys = list(islice(client.scan_iter(count=_KEYS_MAX), _KEYS_MAX))
                 pipeline = client.pipeline(transaction=False)
                 for key in keys:

@@ -19,7 +19,7 @@ Any other test runs in a simulation, with blocking redis-py code (`lab_client`) 
 | --- | --- |
 | `--redislab-env=NAME` | Put the URL into this environment variable before tests are imported. |
 | `--redislab-topology=NAME` | Use another kind of lab, such as `cluster`. |
-| `--redislab-seed=N` | Use this seed. The default is 0, so a test run is repeatable. |
+| `--redislab-seed=N` | Use this seed instead of 0, and on real sockets seed `random` too. |
 | `--redislab-seeds=COUNT` | Run each test with so many seeds, counting up from that one. |
 | `--redislab-world=WORLD` | Run every test in `live`, or on real Redis with `redis`. |
 
@@ -38,13 +38,14 @@ from __future__ import annotations
 import inspect
 import random
 from collections.abc import Callable, Generator, Iterator
+from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
 import redislab.worlds.clock  # noqa: F401 - it must load before a test starts freezegun
 from redislab.labs.core.faults.table import COMMAND_FAULTS, FaultType
-from redislab.testing import options, report, session
+from redislab.testing import environment, options, report, session
 
 if TYPE_CHECKING:
     import redis
@@ -60,7 +61,7 @@ def redis_url(_redislab_deployment: Deployment) -> str:
     """Return a URL that follows the master, and stays the same for the whole run.
 
     Its scope is the session, so a fixture that starts a server or a worker can use it. Even so,
-    each test that depends on it starts with a healthy lab, and only its wider fixtures' keys.
+    each test that depends on it starts with a healthy lab, and only its wider fixtures' data.
     """
     return _redislab_deployment.url
 
@@ -88,19 +89,18 @@ def lab_seed(request: pytest.FixtureRequest) -> int:
 def redis_lab(
     request: pytest.FixtureRequest, lab_seed: int, _redislab_clean_lab: None
 ) -> Iterator[SentinelLab]:
-    """Return the test's lab, and run the test on its clock, with the module `random` seeded.
+    """Return the test's lab, and run the test on its clock. "sim" or a chosen seed seeds `random`.
 
     In "sim", `time.sleep(5)` runs the lab for five virtual seconds. To test other asyncio code, use
     `redis_lab.async_client()` in a coroutine, and pass that to `redis_lab.run`.
     """
-    outer_state = random.getstate()
-    with session.lab_for(request.node, lab_seed) as lab:
-        random.seed(lab_seed)
-        try:
-            with lab.clock():
-                yield cast("SentinelLab", lab)  # unless the test has asked for another topology
-        finally:
-            random.setstate(outer_state)
+    outer_state, is_seeded = random.getstate(), options.seeds_random(request.node)
+    with session.lab_for(request.node, lab_seed) as lab, lab.clock():
+        if is_seeded:
+            random.seed(lab_seed)
+        yield cast("SentinelLab", lab)  # unless the test has asked for another topology
+    if is_seeded:
+        random.setstate(outer_state)
 
 
 @pytest.fixture
@@ -131,7 +131,10 @@ def application(redis_lab: SentinelLab, redis_faults: Faults) -> Callable[..., A
 @pytest.fixture
 def redis_faults(request: pytest.FixtureRequest, redis_lab: SentinelLab) -> Faults:
     """Return the object that has all faults as methods, and also `heal()`."""
-    return session.faults_for(request.node, redis_lab)
+    guard = environment.refuse_if_patched if options.needs_sockets(request.node) else nullcontext
+    faults = redis_lab.faults  # a new object, each of whose methods runs its guards
+    faults.guards.append(report.expecting_call(request.node, "redis_faults", guard))
+    return faults
 
 
 def _fault_fixture(row: FaultType) -> object:

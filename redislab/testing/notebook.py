@@ -184,9 +184,16 @@ class _Results:
                 self.located.setdefault(
                     item.name, tr("{failure}: {detail}", failure=place, detail=message)
                 )
-        elif report.passed and report.when == "call":
-            self.passed.append(item.name)
         return report
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        name = report.nodeid.partition("::")[2]
+        if report.failed:  # the verdict over a test's cases comes only now
+            self.failed.setdefault(name, report.longreprtext.partition("\n")[0])
+            self.located.setdefault(name, self.failed[name])
+            self.failed_in.setdefault(name, name.partition("[")[0])
+        elif report.passed and report.when == "call":
+            self.passed.append(name)
 
     def _locate(
         self, item: pytest.Function, function: str, places: list[tuple[FrameType, int]]

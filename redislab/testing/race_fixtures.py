@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from redislab.testing import IncompleteSearchWarning, InconclusiveSearchWarning
-from redislab.testing.report import expecting_call
+from redislab.testing.report import UNFINISHED_SEARCHES, expecting_call
 from redislab.testing.verdict import fail_unless_allowed
 
 if TYPE_CHECKING:
@@ -46,14 +46,22 @@ def find_race_async(
     """Return `find_race` for an async test: await it, and async actors run on the test's loop."""
     from redislab import races
 
+    stash = request.node.stash
+    stash[UNFINISHED_SEARCHES] = 0
+
+    def begin(*actors: Callable[[], object], **options: Any) -> Awaitable[RaceResult]:
+        stash[UNFINISHED_SEARCHES] += 1  # without `await`, no line of `find` runs
+        return find(*actors, **options)
+
     async def find(
         *actors: Callable[[], object], raises: bool = True, **options: Any
     ) -> RaceResult:
         __tracebackhide__ = True
         result = await races.find_race_async(_redislab_deployment, *actors, **options)
+        stash[UNFINISHED_SEARCHES] -= 1
         return _enforced(request.node, result) if raises else result
 
-    return expecting_call(request.node, "find_race_async", find)
+    return expecting_call(request.node, "find_race_async", begin)
 
 
 def _enforced(item: pytest.Item, result: RaceResult) -> RaceResult:

@@ -17,7 +17,7 @@ from redislab.deployment.options import ACCESS_ARGUMENTS, deployment_arguments
 from redislab.testing import environment, options, report
 
 if TYPE_CHECKING:
-    from redislab.deployment import Addresses, Deployment, Faults
+    from redislab.deployment import Addresses, Deployment
     from redislab.labs.lab import Lab
 
 _SIMULATED_MESSAGE = (
@@ -38,7 +38,6 @@ class _Shared:
 
 _SHARED = pytest.StashKey[_Shared]()
 _OWN_LAB = pytest.StashKey[bool]()
-_FAULTS = pytest.StashKey["Faults"]()
 
 
 def deployment_of(config: pytest.Config, settings: Any = None) -> Deployment:
@@ -56,7 +55,7 @@ def deployment_of(config: pytest.Config, settings: Any = None) -> Deployment:
         settings = settings or config.option
         given = deployment_arguments(settings, options.PREFIX)
         access = {name: given[name] for name in ACCESS_ARGUMENTS if name in given}
-        arguments = _lab_arguments(config, settings, {"seed": settings.redislab_seed})
+        arguments = _lab_arguments(config, settings, {"seed": settings.redislab_seed or 0})
         world: Any = "redis" if options.chosen_world(settings) == "redis" else "live"
         deployment = Deployment(world=world, **access, **arguments)
         config.add_cleanup(lambda: environment.close_or_exit(config, deployment.close))
@@ -80,7 +79,7 @@ def prepare(item: pytest.Item) -> None:
     if options.needs_sockets(item):
         deployment = deployment_of(item.config)
         clean(item)
-        report.watch(item, deployment.lab, deployment.addresses)
+        report.watch(item, deployment.lab)
 
 
 def clean(item: pytest.Item) -> bool:
@@ -95,8 +94,7 @@ def clean(item: pytest.Item) -> bool:
     is_used_here = options.needs_sockets(item)
     arguments = _arguments_of(item, options.seed_of(item)) if is_used_here else shared.arguments
     fixtures = set(getattr(item, "fixturenames", ()))
-    fields = {field for _, field in item.config.getoption("redislab_env")}
-    has_url = fields or fixtures & {"redis_url", "redislab_url"}
+    has_url = item.config.getoption("redislab_env") or fixtures & {"redis_url", "redislab_url"}
     if "password" in options.lab_arguments(item) and has_url:
         raise TypeError(
             "the URL stays the same for the whole run, so a test can't set a password."
@@ -123,18 +121,8 @@ def lab_for(item: pytest.Item, seed: int) -> Generator[Lab]:
         return
     with start_own_lab(options.world_of(item.config), **_arguments_of(item, seed)) as lab:
         item.config.stash[_OWN_LAB] = True
-        report.watch(item, lab, None)
+        report.watch(item, lab)
         yield lab
-
-
-def faults_for(item: pytest.Item, lab: Lab) -> Faults:
-    """Return the faults for a test's lab."""
-    faults = lab.faults
-    if options.needs_sockets(item):
-        item.stash[_FAULTS] = faults
-        if environment.refuse_if_patched not in faults.guards:
-            faults.guards.append(environment.refuse_if_patched)
-    return faults
 
 
 def pytest_report_header(config: pytest.Config) -> list[str]:
@@ -148,11 +136,9 @@ def pytest_report_header(config: pytest.Config) -> list[str]:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
     """End a test's faults before its fixtures clean up, which might otherwise hang."""
-    try:
-        if _FAULTS in item.stash and not environment.patching_problem():
-            item.stash[_FAULTS].end_all()
-    finally:
-        item.config.stash[_OWN_LAB] = False
+    item.config.stash[_OWN_LAB] = False
+    if (deployment := usable_deployment(item.config)) and not deployment.lab.closed:
+        deployment.faults.end_all()
     return (yield)
 
 

@@ -1,4 +1,4 @@
-"""Record the keys that a session's, module's or class's fixture writes, for the tests in its scope.
+"""Record the keys, scripts and functions that a wider fixture writes, for the tests in its scope.
 
 PYTEST_DONT_REWRITE, as in the package.
 """

@@ -14,6 +14,7 @@ import redis
 import redis.asyncio
 from redis.retry import AbstractRetry
 
+from redislab import unmocked
 from redislab.i18n.names import unknown_name
 from redislab.i18n.records import tr_record
 from redislab.worlds.base import (
@@ -225,7 +226,8 @@ class CommonWorld[NodeT: NodeRecord](ABC):
         """Return a stock blocking client on host `at`."""
         _check_retry(options)
         handle = self._handle(node)
-        client = stock_client(self.connection_class(at, options), handle.host, handle.port, options)
+        connection = self.connection_class(at, options)
+        client = stock_client(connection, handle.host, handle.port, options, at)
         self.register_client(client)
         return client
 
@@ -234,7 +236,7 @@ class CommonWorld[NodeT: NodeRecord](ABC):
         _check_retry(options)
         handle = self._handle(node)
         connection = self.async_connection_class(at, options)
-        client = stock_async_client(connection, handle.host, handle.port, options)
+        client = stock_async_client(connection, handle.host, handle.port, options, at)
         self.register_client(client)
         return client
 
@@ -332,11 +334,16 @@ class CommonWorld[NodeT: NodeRecord](ABC):
 
 
 def stock_client(
-    connection: type[redis.Connection], host: str, port: int, options: dict[str, Any]
+    connection: type[redis.Connection],
+    host: str,
+    port: int,
+    options: dict[str, Any],
+    at: str = CLIENT,
 ) -> redis.Redis:
-    """Return a blocking redis-py client that uses the given connection class."""
+    """Return a blocking redis-py client with a connection class. No mock sees the observer's."""
     single = options.pop("single_connection_client", False)
-    client = redis.Redis(host=host, port=port, **options)
+    create = unmocked.redis_class("redis.client") if at == OBSERVER else redis.Redis
+    client: redis.Redis = create(host=host, port=port, **options)
     client.connection_pool.connection_class = connection
     if single:
         client.connection = client.connection_pool.get_connection()
@@ -344,10 +351,15 @@ def stock_client(
 
 
 def stock_async_client(
-    connection: type[redis.asyncio.Connection], host: str, port: int, options: dict[str, Any]
+    connection: type[redis.asyncio.Connection],
+    host: str,
+    port: int,
+    options: dict[str, Any],
+    at: str = CLIENT,
 ) -> redis.asyncio.Redis:
-    """Return an asyncio redis-py client that uses the given connection class."""
-    client = redis.asyncio.Redis(host=host, port=port, **options)
+    """Return an asyncio redis-py client with a connection class. No mock sees the observer's."""
+    create = unmocked.redis_class("redis.asyncio.client") if at == OBSERVER else redis.asyncio.Redis
+    client: redis.asyncio.Redis = create(host=host, port=port, **options)
     client.connection_pool.connection_class = connection
     return client
 

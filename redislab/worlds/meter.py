@@ -57,12 +57,14 @@ class Meter:
         is_on: Whether it counts.
         counts: The counts so far. Another thread may be adding to them, so use `read`.
         taps: The taps of the open connections that have sent something.
+        scripts: Set it to a list to collect the scripts that clients send. Redis can't list them.
     """
 
     def __init__(self, sender_of: Callable[[str], Sender | None] = lambda _host: None) -> None:
         self.is_on = False
         self.counts: dict[Item, int] = {}
         self.taps: dict[Tap, None] = {}
+        self.scripts: list[bytes] | None = None
         self._sender_of = sender_of
 
     def read(self) -> Counter[Item]:
@@ -116,13 +118,18 @@ class Tap:
             if not (self._last_request or self._has_ended):
                 self._meter.taps[self] = None
             self._last_request = data[:_DETAIL_BYTES_MAX]
-        if not self._meter.is_on:
+        scripts = self._meter.scripts
+        if not self._meter.is_on and (scripts is None or not is_request):
+            if is_request:
+                self._requests = None  # it would wait for the data that it misses now
             return
         try:
             if is_request:
                 self._requests = self._requests or RequestParser()
                 for words in self._requests.feed(data):
                     self.add("command", words[0])
+                    if scripts is not None:
+                        scripts += _scripts_in(words)
             else:
                 if self._state() == SUBSCRIBED:
                     self.add("message")
@@ -152,3 +159,11 @@ class Tap:
         if b"SUBSCRIBE\r\n" in self._last_request.upper():
             return SUBSCRIBED
         return WAITING * self._is_waiting
+
+
+def _scripts_in(words: list[bytes]) -> list[bytes]:
+    """Return the script that a command puts into a server's cache, if there is one."""
+    name = words[0].upper()
+    if name == b"SCRIPT" and b"".join(words[1:2]).upper() == b"LOAD":
+        return words[2:3]
+    return words[1:2] if name in {b"EVAL", b"EVAL_RO"} else []

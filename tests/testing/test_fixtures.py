@@ -123,6 +123,61 @@ def test_clock_and_random_belong_to_the_lab_only_during_the_test(project):
     assert (random.getstate(), time.sleep) == (state, sleep)
 
 
+@pytest.mark.parametrize(
+    ("fixture", "option", "is_seeded"),
+    [
+        ("lab_client", "", True),
+        ("redis_url", "", False),
+        ("redis_url", "--redislab-seed=0", True),
+        ("redis_url", "--redislab-seeds=1", True),
+        pytest.param("lab_client", "--redislab-world=live", False, marks=pytest.mark.integration),
+    ],
+)
+def test_real_sockets_seed_random_only_on_request(run, deployments, fixture, option, is_seeded):
+    source = f"""
+        import random, pytest
+
+        drawn = set()
+
+        @pytest.mark.parametrize("repeat", range(2))
+        def test_unique(redis_lab, {fixture}, repeat):
+            drawn.add(random.random())
+            assert len(drawn) == repeat + 1
+
+        @pytest.mark.parametrize("lab_seed", [5])
+        def test_own_seed(redis_lab, {fixture}):
+            assert random.random() == random.Random(5).random()
+
+        def test_fails(redis_lab, {fixture}):
+            assert False
+    """
+    result = run(source, f"--redislab-topology=single {option}")
+    result.assert_outcomes(passed=3 - is_seeded, failed=1 + is_seeded)
+    [command] = [line for line in result.outlines if "pytest" in line and "::test_fails" in line]
+    assert ("--redislab-seed=0" in command) == is_seeded
+
+
+def test_no_closed_lab_outlives_its_test(run, deployments):
+    source = """
+        import gc, weakref, pytest
+
+        labs = []
+
+        def test_simulated(redis_lab, redis_faults, freeze):
+            labs.append(weakref.ref(redis_lab))
+            assert not freeze().was_met
+
+        def test_at_the_url(redis_url, redis_lab, redis_faults, freeze):
+            labs.append(weakref.ref(redis_lab))
+            assert not freeze().was_met
+
+        def test_they_are_gone(redis_url):
+            gc.collect()
+            assert [each() for each in labs] == [None, None]
+    """
+    run(source, "--redislab-topology=single").assert_outcomes(passed=3)
+
+
 def test_markers_configure_the_lab_and_the_closest_wins(project):
     project.makepyfile("""
         import pytest

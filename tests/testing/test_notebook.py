@@ -145,3 +145,12 @@ def test_each_failure_has_its_message_and_its_line_in_the_cell(monkeypatch):
     assert repr(run) == run.output
     with pytest.raises(AttributeError):
         run.passed = ()
+
+
+def test_the_last_seed_fails_if_none_has_called_the_fault():
+    page = Page()
+    page.run("def test_it(freeze): pass")
+    run = run_pytest(page.cells.names["test_it"], "--redislab-topology=single --redislab-seeds=2")
+    assert run.passed == ("test_it[seed0]",)
+    assert "never calls it" in run.failed["test_it[seed1]"]
+    assert run.located.keys() == run.failed_in.keys() == run.failed.keys()

@@ -1,4 +1,4 @@
-"""Each test starts with the keys of its wider fixtures, and with no others."""
+"""Each test starts with only the keys, scripts and functions of its wider fixtures."""
 
 import pytest
 
@@ -155,6 +155,79 @@ def test_replicas_have_them(redis_lab):
 def test_needs_a_new_lab():
     pass
 """
+CODE = """
+import hashlib, os
+import pytest, redis
+
+IS_CLUSTER = os.environ["TOPOLOGY"] == "cluster"
+LIBRARY = "#!lua name={0}\\nredis.register_function('{0}', function() return {1} end)"
+
+@pytest.fixture(scope="session")
+def connect(redis_url):
+    return lambda: (redis.RedisCluster if IS_CLUSTER else redis.Redis).from_url(redis_url)
+
+def results(connect, *names):
+    found = []
+    with connect() as client:
+        for name in names:
+            try:
+                if isinstance(name, int):
+                    sha = hashlib.sha1(b"return %d" % name).hexdigest()
+                    found.append(client.evalsha(sha, 1, "k"))
+                else:
+                    found.append(client.fcall(name, 1, "k"))
+            except redis.ResponseError:
+                found.append(None)
+    return found
+
+@pytest.fixture(scope="module", autouse=True)
+def loaded(request):
+    with request.getfixturevalue("connect")() as client:
+        client.script_load("return 1")
+        client.eval("return 2", 1, "k")
+        client.function_load(LIBRARY.format("f", 3))
+        with pytest.raises(redis.ResponseError):
+            client.script_load("no Lua")
+
+@pytest.fixture
+def as_loaded(connect):
+    assert results(connect, 1, 2, "f", 4, "g") == [1, 2, 3, None, None]
+
+def test_adds_its_own(connect, as_loaded):
+    with connect() as client:
+        client.script_load("return 4")
+        client.function_load(LIBRARY.format("g", 5))
+        client.function_load(LIBRARY.format("f", 6), replace=True)
+
+def test_flushes(connect, as_loaded):
+    with connect() as client:
+        client.script_flush()
+        client.function_flush()
+
+def test_replicas_get_functions_but_no_scripts(connect, as_loaded, redis_lab, failover):
+    failover(redis_lab.owner("k") if IS_CLUSTER else None).counts
+    assert results(connect, 1, "f") == [None, 3]
+
+def test_after_a_failover(as_loaded):
+    pass
+
+class TestNarrower:
+    @pytest.fixture(scope="class", autouse=True)
+    @staticmethod
+    def replaced(connect):
+        with connect() as client:
+            client.script_flush()
+            client.script_load("return 2")
+            client.function_delete("f")
+            client.function_load(LIBRARY.format("g", 5))
+
+    @pytest.mark.parametrize("repeat", range(2))
+    def test_it(self, connect, repeat):
+        assert results(connect, 1, 2, "f", "g") == [None, 2, None, 5]
+
+def test_last(as_loaded):
+    pass
+"""
 
 
 def topologies():
@@ -180,6 +253,16 @@ def test_types_ttls_and_databases_survive_every_reset(project, monkeypatch, topo
     project.makepyfile(TYPES)
     options = (f"--redislab-topology={topology}", f"--redislab-world={world}")
     project.runpytest_subprocess("-p", "redislab.testing", *options).assert_outcomes(passed=5)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("world", ["live", pytest.param("redis", marks=pytest.mark.redis)])
+@pytest.mark.parametrize("topology", sweep(["sentinel", "cluster"], always=["sentinel"]))
+def test_scripts_and_functions_last_as_long_as_their_fixture(project, monkeypatch, topology, world):
+    monkeypatch.setenv("TOPOLOGY", topology)
+    project.makepyfile(CODE)
+    options = (f"--redislab-topology={topology}", f"--redislab-world={world}", "--tb=short")
+    project.runpytest_subprocess("-p", "redislab.testing", *options).assert_outcomes(passed=7)
 
 
 def test_a_key_that_expires_or_only_ages_has_not_changed():

@@ -27,6 +27,7 @@ from redis.retry import Retry
 from redislab import redis_adapter, unmocked
 from redislab.worlds import proxies
 from redislab.worlds.base import (
+    OBSERVER,
     LogLine,
     NodeHandle,
     NodeSpec,
@@ -282,7 +283,7 @@ class ProcessNode(RealNode):
         retry = Retry(NoBackoff(), 0)
         # A simulated node may have the same address, which a stock connection would be refused.
         options = {"socket_timeout": 1, "retry": retry, **options}
-        with stock_client(redis_adapter.Connection, host, port, options) as probe:
+        with stock_client(redis_adapter.Connection, host, port, options, OBSERVER) as probe:
             while time.monotonic() < deadline:
                 if process.poll() is not None:
                     break
