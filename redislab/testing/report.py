@@ -5,7 +5,6 @@ PYTEST_DONT_REWRITE, as in the package.
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable, Generator
 from functools import wraps
 from typing import TYPE_CHECKING
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from redislab.labs.core.faults.table import FAULT_TYPES
+from redislab.signatures import signature_of
 from redislab.testing import NoEvidenceWarning, options, verdict
 from redislab.testing.environment import patching_problem
 
@@ -104,7 +104,7 @@ def _problems(item: pytest.Item, evidence: Evidence) -> list[str]:
 
 def _uncalled(item: pytest.Item, evidence: Evidence) -> list[str]:
     """Return the faults' and searches' fixtures that a test itself asks for, and hasn't called."""
-    named = set(inspect.signature(item.function).parameters if hasattr(item, "function") else ())
+    named = set(signature_of(item.function).parameters if hasattr(item, "function") else ())
     named.update(name for mark in item.iter_markers("usefixtures") for name in mark.args)
     for fault in evidence.faults:  # it may have come from `redis_lab`
         named -= {FAULT_TYPES[fault.name].method, "redis_faults"}

@@ -119,7 +119,7 @@ def test_redis_faults_needs_a_call_or_a_fault(run):
 
         def test_unused(redis_faults): pass
         def test_not_its_own(prepared): pass
-        def test_called(redis_faults): assert not redis_faults.freeze().was_met
+        def test_called(redis_faults: NotImported): assert not redis_faults.freeze().was_met
         def test_query(redis_faults): assert redis_faults.masters()
 
         def test_refused(redis_faults):
