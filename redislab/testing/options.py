@@ -51,7 +51,14 @@ _START_FOLDER = pytest.StashKey[Path]()
 def seed_of(item: pytest.Item) -> int:
     """Return the seed of a test."""
     parameters = getattr(getattr(item, "callspec", None), "params", {})
-    return int(parameters.get(SEED_FIXTURE, item.config.getoption("redislab_seed")))
+    return int(parameters.get(SEED_FIXTURE, item.config.getoption("redislab_seed") or 0))
+
+
+def seeds_random(item: pytest.Item) -> bool:
+    """Return whether the seed also applies to `random`, which on real sockets takes asking."""
+    parameters = getattr(getattr(item, "callspec", None), "params", {})
+    is_asked = SEED_FIXTURE in parameters or item.config.getoption("redislab_seed") is not None
+    return is_asked or (world_of(item.config) == "sim" and not needs_sockets(item))
 
 
 def world_of(config: pytest.Config) -> WorldName:
@@ -171,7 +178,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="the kind of lab (default: sentinel)",
     )
     group.addoption(
-        "--redislab-seed", type=int, default=0, metavar="N", help="the labs' seed (default: 0)"
+        "--redislab-seed", type=int, metavar="N", help="seed the labs (default: 0) and `random`"
     )
     group.addoption(
         "--redislab-seeds",
@@ -210,7 +217,7 @@ def pytest_xdist_setupnodes(config: pytest.Config, specs: Iterable[Any]) -> None
 @pytest.hookimpl(trylast=True)
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Make one test for each seed, unless the test has chosen its own seeds."""
-    first, count = map(metafunc.config.getoption, ("redislab_seed", "redislab_seeds"))
+    first, count = metafunc.config.option.redislab_seed or 0, metafunc.config.option.redislab_seeds
     if count is None or SEED_FIXTURE not in metafunc.fixturenames:
         return
     if parametrize_marks(metafunc.definition, SEED_FIXTURE):
@@ -248,12 +255,12 @@ def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Non
         terminalreporter.line(f"Failed with seed {seed}. To reproduce it:")
         terminalreporter.line(f"  {program()} {arguments}")
     if world_of(config) != "sim" or any(_REAL_TIME_PROPERTY in each for each in ours):
-        terminalreporter.line("In real time, the same seed may not give the same timing.")
+        terminalreporter.line("In real time, the timing may differ, as may an unseeded `random`.")
 
 
 def _rerun_arguments(item: pytest.Item) -> str:
     config = item.config
-    settings = [f"--redislab-seed={seed_of(item)}"]
+    settings = [f"--redislab-seed={seed_of(item)}"] if seeds_random(item) else []
     if config.getoption("redislab_seeds") is not None:
         settings.append("--redislab-seeds=1")  # keeps the seed in the test's name
     if config.getoption("redislab_world") is not None:

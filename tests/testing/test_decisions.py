@@ -10,7 +10,7 @@ import pytest
 from redislab.testing import options
 from redislab.testing.reproduce import reproducing_arguments
 
-REAL_TIME = "In real time, the same seed may not give the same timing."
+REAL_TIME = "In real time, the timing may differ, as may an unseeded `random`."
 
 
 @pytest.mark.parametrize(
@@ -72,7 +72,7 @@ def test_seeds_are_added_after_other_parameters_unless_one_is_the_seed(project):
     [
         ("tmp_path", "", "test_it --redislab-seed=0", False),
         ("redis_url", "--redislab-seed=2", "test_it --redislab-seed=2", True),
-        ("lab_seed", "--redislab-world=live", "--redislab-seed=0 --redislab-world=live", True),
+        ("lab_seed", "--redislab-world=live", "test_it --redislab-world=live", True),
         ("lab_seed", "--redislab-seeds=1", "' --redislab-seed=0 --redislab-seeds=1", False),
     ],
 )
