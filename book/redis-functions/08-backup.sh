@@ -3,11 +3,34 @@
 # rdb_report FILE: have the installed version read a snapshot, and print its report.
 rdb_report() { "${CLI%cli}check-rdb" "${1:?}" 2>&1; }
 
+# require_diskless NODE: refuse unless the server would stream a download. It does so only with repl-diskless-sync,
+# and after REPLCONF capa eof, whose failure --rdb ignores. Otherwise it first saves over its own snapshot.
+require_diskless() {
+  local reply why fix file
+  # The capability lasts only for this connection. -e also stops a redis-cli that is too old to announce it.
+  if reply=$(cli "$1" -e REPLCONF capa eof 2>&1 && cli "$1" -e CONFIG GET repl-diskless-sync 2>&1); then
+    [[ $reply != *repl-diskless-sync[[:space:]]yes* ]] || return 0
+    why="has repl-diskless-sync no" fix="run \"cli $1 CONFIG SET repl-diskless-sync yes\""
+  else
+    why=$(grep -m 1 -E 'NOPERM|unknown (sub)?command' <<< "$reply") ||
+      refuse "$1 gave no snapshot: $(tail -n 1 <<< "$reply")" || return
+    why="rejects a test for diskless sync ($why)" fix="allow this user +replconf +config|get"
+  fi
+  file=$({ cli "$1" -e CONFIG GET dir && cli "$1" -e CONFIG GET dbfilename; } 2> /dev/null |
+    sed -E 's/^(dir|dbfilename)( |$)//; /^$/d' | paste -sd /)
+  [[ $file = /* ]] || file="the dump.rdb in its data folder"
+  refuse "$1 $why, so a backup could make it overwrite its own snapshot.
+First copy $file to a safe place, on that server's host.
+Then $fix, and repeat the backup.
+If you can't, send BGSAVE, and copy the new snapshot when it is saved."
+}
+
 # back_up NODE FILE: download a server's snapshot to a new file, which gets its name only when it has been verified.
 back_up() (
   require_address "${1-}" || exit
   [ "${2-}" ] || refuse "set BACKUP_FILE to the path of a new file." || exit
   [[ ! -e $2 && ! -L $2 ]] || refuse "$2 exists, and a backup never replaces a file. Choose a new name." || exit
+  require_diskless "$1" || exit
   part=$(mktemp -- "$2.part-XXXX") || exit
   trap 'rm -f -- "$part"' EXIT
   # --rdb comes first, because only it has the options of a cli that you have defined yourself.
@@ -37,6 +60,7 @@ sync_from_valkey() (
   for request in PING ${secret:+"$login"} "REPLCONF capa eof rdb-only 1 version $version"; do
     printf '%s\r\n' "$request" >&4 && read -rt 5 reply <&3 && [[ $reply = [+-]* ]] || exit
   done
+  [[ $reply = +OK* ]] || { echo "${reply%$'\r'}" >&2; exit 1; }   # without capa eof, SYNC overwrites the server's snapshot
   printf 'SYNC\r\n' >&4
   while read -rt 60 reply <&3 && [ -z "$reply" ]; do :; done   # the server sends newlines until the snapshot begins
   case $reply in
@@ -48,14 +72,16 @@ sync_from_valkey() (
 
 # back_up_cluster FOLDER: save each master's snapshot in a new folder, and last the slot map, unless a slot has moved.
 back_up_cluster() {
-  local history map node
+  local history map masters node status=0
   [ "${1-}" ] || refuse "set BACKUP_FOLDER to the path of a new folder." || return
   seed_answers || return
   history=$(slot_history)
   slots_are_stable || refuse "a backup would miss keys. Solve that first." || return
   map=$(CLI_LIMIT=5 slots | grep ' [0-9]')
-  mkdir -m 700 -- "$1" || return
-  for node in $(cut -d' ' -f1 <<< "$map" | xargs); do back_up "$node" "$1/$node.rdb" || return; done
+  masters=$(cut -d' ' -f1 <<< "$map")
+  for node in $masters; do require_diskless "$node" || status=1; done
+  ((status == 0)) && mkdir -m 700 -- "$1" || return
+  for node in $masters; do back_up "$node" "$1/$node.rdb" || return; done
   [ "$(slot_history)" = "$history" ] || refuse "a migration or failover began during the backup. Delete $1, and repeat it." || return
   (cd -- "$1" && sha256sum -- *.rdb > checksums) && echo "$map" > "$1/slots" && check_backup "$1"
 }

@@ -1,5 +1,6 @@
-"""A backup holds all of a server's data, and never harms a file."""
+"""A backup holds all of a server's data, and never harms a file, not even the server's snapshot."""
 
+import re
 import shutil
 import tempfile
 from pathlib import Path
@@ -8,7 +9,7 @@ import pytest
 
 from tests.procedures.cluster import SLOT, TAG
 from tests.procedures.lab_shell import blocks
-from tests.procedures.troubleshooting import new_host
+from tests.procedures.troubleshooting import PASSWORD, new_host
 from tests.servers import HOST
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
@@ -19,6 +20,8 @@ pytestmark = pytest.mark.integration
 BACK_UP, BACK_UP_CLUSTER = blocks("Back up")
 LIBRARY = "#!lua name={0}\n-- \"é\" \\\nredis.register_function('{0}', function() return {1} end)"
 FIELD_EXPIRY = 4_000_000_000
+IN_SLOT_0 = "{06S}precious"
+BACKUP_USER = ("+sync", "+replconf", "+config|get", "+info", "+ping")
 
 
 @pytest.fixture
@@ -68,7 +71,8 @@ def test_a_backup_is_whole_and_harms_no_file(host):
     assert "set BACKUP_FILE" in back_up("", status=1)
     new = folder / "second.rdb"
     assert "gave no snapshot" in back_up(new, "ADMIN_PASSWORD=wrong\n", status=1)
-    assert "rejects" in back_up(new, 'cli() { echo REDIS0010 > "$3"; }\n', status=1)
+    truncating = 'require_diskless() { :; }; cli() { echo REDIS0010 > "$3"; }\n'
+    assert "check-rdb rejects" in back_up(new, truncating, status=1)
     assert list(folder.iterdir()) == [file]
     assert file.read_bytes() == saved
     assert "can't be saved" in back_up(new, f"rdb_report() {{ echo rival > '{new}'; }}\n", status=1)
@@ -78,13 +82,12 @@ def test_a_backup_is_whole_and_harms_no_file(host):
 
 
 @on_every_server(always=[VALKEY])
-@pytest.mark.parametrize("diskless", ["yes", "no"])
-def test_a_replica_is_backed_up_without_tls_by_a_named_user(host, diskless):
+def test_a_replica_is_backed_up_without_tls_by_a_named_user(host):
     master = host.server()
     fill(master)
-    replica = host.replica(master, f"repl-diskless-sync {diskless}")
+    replica = host.replica(master)
     replica.wait_for_field("master_link_status", "up")
-    replica.client.execute_command("ACL", "SETUSER", "admin", "on", '>sé "c*', "+@all")
+    replica.client.execute_command("ACL", "SETUSER", "admin", "on", '>sé "c*', *BACKUP_USER)
     replica.call("CONFIG SET tls-port 0")
     replica.call(f"CONFIG SET port {replica.port}")
     ca = host.folder / "etc/redis/ca.crt"
@@ -93,6 +96,70 @@ def test_a_replica_is_backed_up_without_tls_by_a_named_user(host, diskless):
     host.run(f"back_up {replica} {file}", ADMIN_USER="admin", ADMIN_PASSWORD='sé "c*')
     hidden.rename(ca)
     assert_whole(host, file)
+
+
+def delete_a_saved_key(node, key="precious"):
+    """Leave a key's only copy in the server's snapshot. Return a test that this file is intact."""
+    node.call(f"SET {key} 1")
+    node.call("SAVE")
+    node.call(f"DEL {key}")
+    file = node.data / "dump.rdb"
+    saved = file.read_bytes()
+    assert key.encode() in saved
+    return lambda: file.read_bytes() == saved
+
+
+def advised_command(refusal):
+    return re.search(r'Then run "(.*)"', refusal)[1]
+
+
+@on_every_server(always=[REDIS_7, REDIS_8, VALKEY])
+def test_a_backup_never_makes_a_server_overwrite_its_snapshot(host):
+    # Without persistence, this setting also deletes a snapshot that was saved for a download.
+    server = host.server('save ""', "rdb-del-sync-files yes", "repl-diskless-sync no")
+    fill(server)
+    is_intact = delete_a_saved_key(server)
+    file = host.folder / "backup.rdb"
+
+    def back_up(status, rules="", prelude=""):
+        server.call(f"ACL SETUSER backup reset on >{PASSWORD} {' '.join(BACKUP_USER)} {rules}")
+        variables = {"BACKUP_SOURCE": server, "BACKUP_FILE": file, "ADMIN_USER": "backup"}
+        output = host.run(prelude + BACK_UP, status=status, **variables)
+        assert is_intact()
+        assert list(host.folder.glob("backup*")) == ([] if status else [file])
+        return output
+
+    copy_first = f"First copy {server.data}/dump.rdb to"
+    refusal = back_up(1)
+    assert copy_first in refusal
+    assert "First copy the dump.rdb in its data folder" in back_up(1, "-config|get")
+    host.run(advised_command(refusal))
+    refusal = back_up(1, "-replconf")
+    assert copy_first in refusal
+    assert "allow this user +replconf" in refusal
+    # The download from Valkey has a login of its own, which a redefined `cli` doesn't share.
+    as_admin = """
+        eval "real_$(declare -f cli)"
+        cli() { [ "$2" != --rdb ] && ADMIN_USER= real_cli "$@"; }
+    """
+    assert "gave no snapshot" in back_up(1, "-replconf", as_admin)
+    assert server.field("sync_full") == 0
+
+    assert back_up(0).endswith("backup complete\n")
+    assert_whole(host, file)
+    # The reason for the refusals: the plain command does destroy the snapshot.
+    server.call("ACL SETUSER backup -replconf")
+    host.run(f"cli {server} --rdb {file}", status=None, ADMIN_USER="backup")
+    until(lambda: not (server.data / "dump.rdb").exists())
+
+
+@on_every_server()
+@pytest.mark.parametrize("command", ["CONFIG", "REPLCONF"])
+def test_a_server_without_a_needed_command_is_refused(host, command):
+    server = host.server(f'rename-command {command} ""')
+    is_intact = delete_a_saved_key(server)
+    assert "send BGSAVE" in host.run(f"back_up {server} {host.folder}/backup.rdb", status=1)
+    assert is_intact()
 
 
 def two_shards(host):
@@ -137,6 +204,44 @@ def test_a_clusters_backup_is_whole_or_fails(host):
     assert "began during the backup" in back_up("moved", move, status=1)
     assert "no complete slot map" in host.run(f"check_backup {host.folder}/moved", status=1)
     assert "slot 1 is open" in back_up("open", status=1)
+
+
+@on_every_server()
+def test_a_clusters_backup_starts_on_no_master_unless_all_keep_their_snapshots(host):
+    first, second = masters = two_shards(host)
+    snapshots = [delete_a_saved_key(first), delete_a_saved_key(second, IN_SLOT_0)]
+    folder = host.folder / "backup"
+
+    def back_up(status):
+        output = host.run(BACK_UP_CLUSTER, SEED_NODE=first, BACKUP_FOLDER=folder, status=status)
+        assert all(is_intact() for is_intact in snapshots)
+        return output
+
+    for master in masters:
+        master.call("CONFIG SET repl-diskless-sync no")
+        refusal = back_up(1)
+        assert f"First copy {master.data}/dump.rdb to" in refusal
+        assert not folder.exists()
+        host.run(advised_command(refusal))
+    assert [master.field("sync_full") for master in masters] == [0, 0]
+    assert back_up(0).endswith("backup complete\n")
+
+
+@on_every_server(always=[REDIS_8])
+def test_the_search_for_multiple_owners_finds_a_stranded_key_except_on_redis_8(host, advice_server):
+    first, second = two_shards(host)
+    second.call(f"SET {IN_SLOT_0} 1")
+    check = f"cli {first} --cluster check {first}"
+    host.run(f"""
+        cli {first} -e CLUSTER SETSLOT 0 IMPORTING $(id_of {second}) &&
+          cli {second} -e CLUSTER SETSLOT 0 MIGRATING $(id_of {first}) &&
+          cli {second} -e MIGRATE {HOST} {first.port} {IN_SLOT_0} 0 60000 AUTH {PASSWORD} &&
+          cli {first} -e CLUSTER SETSLOT 0 STABLE && cli {second} -e CLUSTER SETSLOT 0 STABLE &&
+          {check}""")
+    report = host.run(f"{check} --cluster-search-multiple-owners", status=None)
+    # Redis 8.8 counts no keys in a slot that the node doesn't own.
+    assert ("No multiple owners" if advice_server == REDIS_8 else "Slot 0 has 2 owners") in report
+    assert first.client.dbsize() == 1
 
 
 @pytest.mark.parametrize("advice_server", sweep([REDIS_8, VALKEY]), indirect=True)

@@ -38,6 +38,7 @@ REVIEWED = {
     ("accepts_writes", "SETRANGE runbook:check 0 ''"),
     ("try_writes", """printf 'SETRANGE runbook:%s 0 ""\\n' {1..50} | CLI_LIMIT=30 cli"""),
     ("triage_sentinel", 'in REPLICAS SENTINELS; do sentinel "$1" SENTINEL "$name"'),
+    ("require_diskless", "REPLCONF capa eof 2>&1"),  # which changes only its own connection
     ("back_up", 'rm -f -- "$part"'),
     ("back_up", 'sync_from_valkey "$1" 2>&1 > "$part"'),
     ("back_up", 'mv -nT -- "$part" "$2"'),
