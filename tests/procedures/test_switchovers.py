@@ -1,5 +1,6 @@
 """The switchovers of book/routine-tasks.md lose no acknowledged write, however slowly you type."""
 
+import socket
 from contextlib import contextmanager
 
 import pytest
@@ -11,6 +12,8 @@ from tests.procedures.deployments import operated_cluster, operated_sentinels
 from tests.procedures.harness import EXISTING_KEYS, count_existing_keys, longest_gap
 from tests.procedures.lab_shell import TIMEOUT, address, blocks, wait
 from tests.procedures.replication import full_syncs, wait_for_writes
+from tests.procedures.troubleshooting import PASSWORD, new_host
+from tests.servers import HOST
 from tests.tiers import sweep
 from tests.versions.advice import on_every_server
 
@@ -66,6 +69,33 @@ def test_a_switchover_with_sentinel(record_property):
         assert lab.master == new
         assert full_syncs(lab, lab.servers) == syncs
         assert "replicaof" in shell.step(f'cat "$(info_field {address(old)} config_file)"')
+
+
+@pytest.mark.integration
+@on_every_server()
+def test_a_switchover_works_with_any_name_and_without_a_configuration_file():
+    from_stdin = ("sh", "-c", 'exec redis-server - < "$0"')
+    with new_host() as host:
+        old = host.server(command=from_stdin)
+        new = host.replica(old, command=from_stdin)
+        assert (old.field("config_file"), new.field("config_file")) == ("", "")
+        sentinel = host.sentinel(old)
+        sentinel.call("SENTINEL REMOVE mymaster")
+        sentinel.call(f"SENTINEL MONITOR shop {HOST} {old.port} 1")
+        sentinel.call(f"SENTINEL SET shop auth-pass {PASSWORD} down-after-milliseconds 600000")
+        variables = {"SERVERS": f"{old} {new}", "SENTINELS": sentinel, "NEW_MASTER": new}
+        variables["MASTER_NAME"] = "shop"
+        host.run("wait_until check_sentinel", **variables)
+        assert "and quorum" in host.run(f"triage {sentinel}", **variables)
+        host.run(f"{PREFER.strip()} && {SWAP.strip()} && wait_until master_is_up", **variables)
+        with socket.socket(socket.AF_UNIX) as client:
+            client.settimeout(TIMEOUT)
+            client.connect(str(old.socket))
+            client.sendall(f"AUTH {PASSWORD}\r\n".encode())
+            assert client.recv(100) == b"+OK\r\n"
+            assert "OK: " in host.run(FINISH, OLD_MASTER=old, **variables)
+            assert client.recv(100) == b""  # disconnected
+        assert new.field("role") == "master"
 
 
 @pytest.mark.exhaustive
