@@ -9,7 +9,7 @@ reports the seed of a failure, with the command from `reproduce.py`. `report.py`
 proves nothing, through `verdict.py`. `guard.py` keeps tests from a real server, with
 `early_start.py`, `variables.py`, `addresses.py`, `callers.py` and `own_url.py`. `environment.py`
 stops a run where no lab can start. `wider_fixtures.py` records what each test starts with.
-`notebook.py` runs pytest on functions from cells, and `mistakes.py` helps exercises name a line.
+`notebook.py` runs pytest on functions from cells.
 
 PYTEST_DONT_REWRITE keeps pytest from warning if the package was imported before it started.
 """
@@ -21,7 +21,6 @@ __all__ = [
     "InconclusiveSearchWarning",
     "NoEvidenceWarning",
     "fixtures",
-    "mistakes",
     "notebook",
 ]
 

@@ -17,7 +17,7 @@ from redislab.deployment.options import ACCESS_ARGUMENTS, deployment_arguments
 from redislab.testing import environment, options, report
 
 if TYPE_CHECKING:
-    from redislab.deployment import Addresses, Deployment
+    from redislab.deployment import Deployment
     from redislab.labs.lab import Lab
 
 _SIMULATED_MESSAGE = (
@@ -61,11 +61,6 @@ def deployment_of(config: pytest.Config, settings: Any = None) -> Deployment:
         config.add_cleanup(lambda: environment.close_or_exit(config, deployment.close))
         config.stash[_SHARED] = _Shared(deployment, arguments, deployment.faults.traffic)
     return config.stash[_SHARED].deployment
-
-
-def addresses(config: pytest.Config) -> Addresses | None:
-    """Return the addresses of the run's deployment, if that has started."""
-    return config.stash[_SHARED].deployment.addresses if _SHARED in config.stash else None
 
 
 def usable_deployment(config: pytest.Config) -> Deployment | None:

@@ -7,8 +7,8 @@ from redislab import SingleLab
 from redislab.caching import Application, Arrival
 from redislab.incidents.loading import load_incident
 from redislab.incidents.mistakes import _checked
+from redislab.lessons.caching._locating import call_and_locate
 from redislab.races.search import _takes_argument
-from redislab.testing.mistakes import call_and_locate
 from tests.conventions.source_files import project_files, relative_name
 from tests.incidents.test_guide import SOURCE
 

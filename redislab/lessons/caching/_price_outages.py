@@ -9,7 +9,7 @@ from redislab import SingleLab
 from redislab.caching.interception import Call, intercept_calls
 from redislab.caching.watchdog import EndlessLoopError
 from redislab.i18n import join_sentences, tr
-from redislab.testing.mistakes import call_and_locate
+from redislab.lessons.caching._locating import call_and_locate
 from redislab.views import require
 from redislab.worlds.base import CLIENT
 

@@ -20,8 +20,8 @@ from redislab.caching.strategies import write_then_delete
 from redislab.caching.wording import WRONG_VALUE
 from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.lessons.caching._checking import exercise
+from redislab.lessons.caching._locating import missing_await
 from redislab.lessons.caching._price_outages import PriceTrial
-from redislab.testing.mistakes import missing_await
 from redislab.views import ApplicationView, Curve, Figure, Outcome, Slider, require
 
 if TYPE_CHECKING:

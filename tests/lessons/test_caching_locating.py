@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from redislab import SingleLab
-from redislab.testing.mistakes import call_and_locate, missing_await
+from redislab.lessons.caching._locating import call_and_locate, missing_await
 
 
 def double(number):
