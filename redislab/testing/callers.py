@@ -1,6 +1,7 @@
 """Tell from the stack who has caused an audit event."""
 
 import sys
+import threading
 import traceback
 from collections.abc import Iterable
 from contextlib import suppress
@@ -29,6 +30,17 @@ def is_uvloop() -> bool:
     frames = _stack()
     is_other = any(_module(x) == "asyncio.base_events" or _package(x) == "trio" for x in frames[:1])
     return "uvloop" in sys.modules and not (is_other or _is_redislab(frames))
+
+
+def may_run_a_loop(thread: threading.Thread) -> bool:
+    """Return whether a thread's event loop may be running. Only this thread's can be seen."""
+    import asyncio  # as in `_waiting_for_anyio`
+
+    if thread is not threading.current_thread():
+        return thread.is_alive()
+    with suppress(RuntimeError):  # there is no loop
+        return asyncio.get_running_loop().is_running()
+    return False
 
 
 def is_mock() -> bool:

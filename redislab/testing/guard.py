@@ -35,7 +35,8 @@ _FIELDS = {"url", "reader_url", "sentinels", "nodes", "host", "port"}
 # The events that start a program. In the first ones, the last argument is its environment or None.
 _STARTS_WITH_ENVIRONMENT = {"subprocess.Popen", "os.exec", "os.posix_spawn", "os.spawn"}
 _STARTS = {*_STARTS_WITH_ENVIRONMENT, "os.system", "_posixsubprocess.fork_exec"}
-_LOOP_RUNS = "sys.set_asyncgen_hook_firstiter"  # as every event loop does when it starts
+# Every event loop causes this when it starts. Raising at the next, "firstiter", can crash Python.
+_LOOP_RUNS = "sys.set_asyncgen_hook_finalizer"
 _EVENTS = {"socket.connect", "redislab.connect", "os.putenv", "os.unsetenv", _LOOP_RUNS, *_STARTS}
 
 
@@ -49,7 +50,8 @@ class Guard:
         self.refusals: list[str] = []  # those that no report has shown yet
         self._fields = {name: field for name, field in fields.items() if field in _FIELDS}
         self._allowed = list(allowed)
-        self._has_uvloop = False  # once it has run, it may go on in any thread
+        self.changes: list[dict[str, str]] = []  # this test's, which a client may have kept
+        self._uvloop_threads: set[threading.Thread] = set()
         self._threads: set[threading.Thread] | None = None  # None guards all
         self._old_threads = set(threading.enumerate())
 
@@ -80,15 +82,16 @@ class Guard:
             case "socket.connect" | "redislab.connect", (sock, (str(host), int(port), *_)):
                 self._check_connection(sock, Address(host.lower(), port))
             case _ if event == _LOOP_RUNS and callers.is_uvloop():
-                self._has_uvloop = True
-                self._check_variables(os.environ, "to run uvloop")
-            case "os.putenv", (name, value) if self._has_uvloop:
-                change = {os.fsdecode(name): os.fsdecode(value)}
-                self._check_variables(self.values | change, "a change under uvloop")
+                self._uvloop_threads.add(threading.current_thread())
+                for each in (os.environ, *self.changes):
+                    self._check_variables(each, "to run uvloop")
+            case "os.putenv", (name, value):
+                self._check_change(os.fsdecode(name), os.fsdecode(value))
             # `patch.dict` deletes every variable for a moment when it ends.
-            case "os.unsetenv", (name,) if self._has_uvloop and not callers.is_mock():
-                change = {os.fsdecode(name): ""}
-                self._check_variables(self.values | change, "a deletion under uvloop")
+            case "os.unsetenv", (name,) if (
+                os.fsdecode(name) in self._fields and not callers.is_mock()
+            ):
+                self._check_change(os.fsdecode(name), "")
             case _ if event in _STARTS and not callers.is_checked_start(event):
                 given = arguments[-1] if event in _STARTS_WITH_ENVIRONMENT else None
                 own = {os.fsdecode(name): value for name, value in (given or {}).items()}
@@ -108,6 +111,12 @@ class Guard:
         if is_client:  # a firewall rule, such as Docker's, can forward a port that looks closed
             code = errno.ECONNREFUSED if target.port else errno.ENOENT
             raise OSError(code, os.strerror(code))
+
+    def _check_change(self, name: str, value: str) -> None:
+        if name in self._fields and value != self.values[name]:
+            if any(map(callers.may_run_a_loop, self._uvloop_threads.copy())):
+                self._check_variables(self.values | {name: value}, "a change under uvloop")
+            self.changes.append(self.values | {name: value})
 
     def _check_variables(self, environment: Mapping[str, str | bytes], what: str) -> None:
         for name, field in self._fields.items():

@@ -178,7 +178,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="the kind of lab (default: sentinel)",
     )
     group.addoption(
-        "--redislab-seed", type=int, metavar="N", help="seed the labs (default: 0) and `random`"
+        "--redislab-seed",
+        type=int,
+        metavar="N",
+        help="seed the labs (default: 0), and `random` in tests with a fault or `redis_lab`",
     )
     group.addoption(
         "--redislab-seeds",

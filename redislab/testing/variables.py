@@ -24,6 +24,8 @@ class Variables:
     def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         """Fail a test after a refusal, even if it has hidden the error or is expected to fail."""
         report = yield
+        if report.when == "teardown":
+            self.guard.changes.clear()
         refusals, self.guard.refusals = self.guard.refusals, []
         if (text := "\n".join(dict.fromkeys(refusals))) and report.failed:
             report.sections.append(("redislab", text))

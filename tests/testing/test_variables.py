@@ -67,7 +67,8 @@ def hiding_tests(ways):
 
 def outcomes_of(result):
     """Return the outcome of each test that hasn't passed, from the short summary."""
-    lines = [line.split() for line in result.outlines if line.startswith(("FAILED ", "ERROR "))]
+    summary = result.stdout.str().partition(" short test summary info ")[2].splitlines()
+    lines = [line.split() for line in summary if line.startswith(("FAILED ", "ERROR "))]
     return {words[1].partition("::test_")[2]: words[0] for words in lines}
 
 
@@ -140,15 +141,26 @@ def test_neither_a_child_process_nor_uvloop_gets_another_server(project, real, c
         "start_of_uvloop": f"{patched}in_uvloop()",
         "change_under_uvloop": "uvloop.run(changing(monkeypatch))",
         "patch_dict": "with mock.patch.dict(os.environ, MY_URL=URL): in_uvloop()",
+        "restored_variable": "uvloop.run(built_under_a_patch().flushall())",
+        "uvloop_in_a_thread": "change_beside_uvloop(monkeypatch)",
     }
     project.makepyfile(f"""{HELPERS.format(real=real)}
-import multiprocessing, shlex, uvloop
+import threading, multiprocessing, shlex, uvloop
 CHILD = [sys.executable, "-c", "import os, redis; redis.from_url(os.environ['MY_URL']).flushall()"]
 async def flush_async(): await redis.asyncio.from_url(os.environ["MY_URL"]).flushall()
 async def changing(monkeypatch): monkeypatch.setenv("MY_URL", URL); await flush_async()
 def in_uvloop(): uvloop.run(flush_async())
-def test_settings(monkeypatch): monkeypatch.setenv("MY_URL", URL); asyncio.run(asyncio.sleep(0))
+def built_under_a_patch():
+    with mock.patch.dict(os.environ, MY_URL=URL): return redis.asyncio.from_url(URL)
+def change_beside_uvloop(monkeypatch):
+    started, changed = threading.Event(), threading.Event()
+    async def work(): started.set(); changed.wait(); await flush_async()
+    thread = threading.Thread(target=lambda: uvloop.run(work()))
+    thread.start(); started.wait()
+    try: monkeypatch.setenv("MY_URL", URL)
+    finally: changed.set(); thread.join()
 {hiding_tests(ways)}
+def test_settings(monkeypatch): monkeypatch.setenv("MY_URL", URL); asyncio.run(asyncio.sleep(0))
 def test_the_lab_is_fine(monkeypatch):
     with mock.patch.dict(os.environ, OTHER="1"): pass
     monkeypatch.setenv("MY_URL", os.environ["MY_URL"] + "/1")
