@@ -3,11 +3,11 @@
 # Install this file as /etc/redis-functions.sh, and load it with `source`, which changes nothing.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=3.0.0+af42e393
+export REDIS_FUNCTIONS_VERSION=3.1.0+d24e2438
 
 # ---- Reach a node ----
 
-: "${SERVER:=redis-server}" "${CLI:=redis-cli}"
+: "${SERVER:=redis-server}" "${CLI:=redis-cli}" "${MASTER_NAME:=mymaster}"
 
 # cli HOST:PORT COMMAND: run redis-cli, with the guide's password and TLS if this host has them.
 # ADMIN_USER names another user than the default one.
@@ -78,7 +78,7 @@ problem_line() { echo "PROBLEM: $1. See $(section "$2")."; }
 section() {
   local page anchor=${1,,}
   case $1 in
-    'Check the deployment' | 'Planned switchover') page=routine-tasks ;;
+    'Check the deployment' | 'A failover would fail' | 'Planned switchover') page=routine-tasks ;;
     'Redis is slow' | 'A replica never finishes its sync' | 'An OOM kill or a failed fork' | 'Two masters' | TILT)
       page=runbooks-troubleshooting ;;
     'Rejected commands' | 'Too many clients') page=alerts ;;
@@ -132,10 +132,12 @@ triage() {
   facts=$(triage_nodes "${examined[@]}")
   fact_lines node
   facts+=$'\n'$(triage_together; triage_deployment; triage_risks)
+  grep -q ^PROBLEM <<< "$facts" || facts+=$'\n'$(triage_failover)
   problems=$(awk '/^PROBLEM/ && !seen[$0]++' <<< "$facts" | grep -vFf <(fact_lines explains)) || true
   problems=$(redirect_if_quorum_lost <<< "$problems")
   checked=$(fact_lines checked | awk '!seen[$0]++ { printf "; %s", $0 }')
   checked="which nodes answer ($(fact_lines id | wc -l) of $(fact_lines node | wc -l))$checked."
+  grep ^NOTE <<< "$facts" || true
   [ "$problems" ] || { echo "OK: found no problem. Checked $checked"; return; }
   echo "$problems"
   [[ $facts != *'gave no answer in'* ]] || echo 'NOTE: a silent node may only be cut off, and still take writes.' \
@@ -200,6 +202,25 @@ triage_risks() {
   echo "checked the releases, certificates and masterauth"
 }
 
+# triage_failover: predict a failover of the healthy nodes in `facts`.
+triage_failover() {
+  local SERVERS SENTINELS SEED_NODE S='' nodes scope='or its host'
+  SERVERS=$(fact_lines server | xargs) SENTINELS=$(fact_lines sentinel | xargs)
+  SEED_NODE=$(fact_lines cluster | sed -n 1p)
+  if [ "$SEED_NODE" ]; then
+    predict_cluster_failover
+    mapfile -t nodes < <(nodes)
+  elif [ "$SERVERS" ] && grep -qx 'needs sentinel_problems' <<< "$facts"; then
+    predict_sentinel_failover
+    read -ra nodes <<< "$SERVERS $SENTINELS"
+  else
+    echo "checked no failover"
+    return
+  fi
+  ! is_rehearsal "${nodes[@]}" || scope='but not of this host'
+  echo "checked the loss of a master, $scope"
+} 2> /dev/null
+
 # triage_node NODE server|sentinel: print one node's problems, and the facts that the other steps need.
 triage_node() {
   local node=$1 ask=cli reply status=0 name value
@@ -247,22 +268,22 @@ was_oom_killed() {
     dmesg 2> /dev/null | grep "Killed process $pid " > /dev/null
 }
 
-# triage_sentinel NODE TILT INFO: report a Sentinel's masters. sentinel_problems judges only mymaster.
+# triage_sentinel NODE TILT INFO: report a Sentinel's masters. sentinel_problems judges only MASTER_NAME.
 triage_sentinel() {
   local name status address watched=''
   while read -r name status address; do
     watched+=", $name is $address"
-    if [ "$name" = mymaster ]; then echo "knows server $address"; continue; fi
+    if [ "$name" = "$MASTER_NAME" ]; then echo "knows server $address"; continue; fi
     echo "names $1 $name $address"
     [ "$status" = ok ] || problem_line "$1 reports $status for $address" "A crash"
   done < <(sed -n 's/^master[0-9]*:name=\(.*\),status=\(.*\),address=\([^,]*\),.*/\1 \2 \3/p' <<< "$3")
   printf '%s\n' "node $1 sentinel$watched" "sentinel $1"
-  if [[ $watched && $watched != *', mymaster is '* ]]; then
+  if [[ $watched && $watched != *", $MASTER_NAME is "* ]]; then
     [ "$2" = 0 ] || problem_line "the Sentinel $1 is in TILT mode" "TILT"
     return 0
   fi
   echo "needs sentinel_problems"
-  for name in REPLICAS SENTINELS; do sentinel "$1" SENTINEL "$name" mymaster 2> /dev/null; done | awk '
+  for name in REPLICAS SENTINELS; do sentinel "$1" SENTINEL "$name" "$MASTER_NAME" 2> /dev/null; done | awk '
     last == "ip" { ip = $0 }
     last == "port" { port = $0 }
     last == "flags" && /^(slave|sentinel)$/ { print "knows", ($0 == "slave" ? "server" : $0), ip ":" port }
@@ -403,12 +424,12 @@ check_replication() {
   local problems
   # shellcheck disable=SC2086  # a list of addresses
   problems=$(server_problems && failover_risks "$@" $SERVERS) || return
-  echo "${problems:-OK: of $SERVERS, one is the master and accepts writes, and the others follow it with their links up. Their data was not compared.}"
+  echo "${problems:-OK: of $SERVERS, one is the master and accepts writes, and the others follow it with their links up. Their data was not compared, and nothing here replaces a failed master.}"
   [ -z "$problems" ]
 }
 
 # ---- Sentinel ----
-# These also use SENTINELS, the addresses of all Sentinels, and S, the one to ask first.
+# These also use SENTINELS, the addresses of all Sentinels, S, the one to ask first, and MASTER_NAME.
 
 # sentinel_answers SENTINEL: the Sentinel is up.
 sentinel_answers() { CLI_LIMIT=5 sentinel "$1" -e PING &> /dev/null; }
@@ -423,7 +444,7 @@ live_sentinels() {
 master() {
   local CLI_LIMIT=5 node reply
   for node in ${1:-${S-} $SENTINELS}; do
-    reply=$(sentinel "$node" -e SENTINEL GET-MASTER-ADDR-BY-NAME mymaster 2> /dev/null) &&
+    reply=$(sentinel "$node" -e SENTINEL GET-MASTER-ADDR-BY-NAME "$MASTER_NAME" 2> /dev/null) &&
       echo "${reply/$'\n'/:}" && return
   done
   return 1
@@ -435,12 +456,12 @@ setting() { cli "$1" CONFIG GET "$2" 2> /dev/null | sed -n 2p || true; }
 # sentinel_problems: print what is wrong with the Sentinels, and then with the servers.
 sentinel_problems() {
   local CLI_LIMIT=5 node info reply master='' unseen='' all_up=yes priorities='' replicas peers
-  local status='name=mymaster,status=([a-z]+),address=([^,]+),slaves=([0-9]+),sentinels=([0-9]+)'
+  local status=',status=([a-z]+),address=([^,]+),slaves=([0-9]+),sentinels=([0-9]+)'
   replicas=$(($(wc -w <<< "${SERVERS:?}") - 1)) peers=$(wc -w <<< "${SENTINELS:?}")
   for node in $SENTINELS; do
     info=$(sentinel "$node" INFO sentinel 2>&1 | tr -s '\r\n' ' ')
-    if ! [[ $info =~ $status ]]; then
-      [[ $info != *sentinel_masters* ]] || info="it doesn't monitor mymaster"
+    if ! [[ $info =~ :name="$MASTER_NAME"$status ]]; then
+      [[ $info != *sentinel_masters* ]] || info="it doesn't monitor $MASTER_NAME; set MASTER_NAME if yours has another name"
       problem_line "the Sentinel $node is down (${info:-no answer})" "A crash"
       all_up=''
       continue
@@ -450,7 +471,7 @@ sentinel_problems() {
     [ "$1" = ok ] || problem_line "the Sentinel $node can't reach the master $2" "A crash"
     [ "${master:=$2}" = "$2" ] ||
       problem_line "the Sentinels disagree: $node names $2, and another names $master" "Two masters"
-    reply=$(sentinel "$node" SENTINEL CKQUORUM mymaster 2>&1)
+    reply=$(sentinel "$node" SENTINEL CKQUORUM "$MASTER_NAME" 2>&1)
     case $reply in
       "OK $peers "*) (($3 >= replicas)) || unseen=$node ;;
       OK*) unseen=$node ;;
@@ -476,21 +497,28 @@ sentinel_problems() {
     problem_line "every replica that answers has replica-priority 0, so none can be promoted" "Change a setting"
 }
 
-# check_sentinel [--upgrading]: judge the Sentinels and their servers.
+# check_sentinel [--upgrading] [--switching]: judge the Sentinels and their servers, and whether a failover would succeed.
 check_sentinel() {
-  local problems
+  local problems prediction='' verdict="A failover wasn't checked."
   # shellcheck disable=SC2086  # a list of addresses
   problems=$(sentinel_problems && failover_risks "$@" $SERVERS) || return
-  problems=$(redirect_if_quorum_lost <<< "$problems")
-  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepts writes, and the other servers follow it with their links up. Their data was not compared.}"
-  [ -z "$problems" ]
+  [ -z "$problems" ] || { redirect_if_quorum_lost <<< "$problems"; return 1; }
+  if [[ $* != *--switching* ]]; then
+    prediction=$(predict_sentinel_failover) || return
+    # shellcheck disable=SC2086  # lists of addresses
+    verdict=$(losses_survived $SERVERS $SENTINELS)
+  fi
+  [ -z "$prediction" ] || echo "$prediction"
+  [[ $prediction != PROBLEM* ]] || return 1
+  echo "OK: the Sentinels $SENTINELS have a quorum, and agree on the master $(master). It accepts writes," \
+    "and the other servers follow it with their links up. $verdict The data was not compared."
 }
 
 # sentinels_name NODE: every Sentinel that is up has this master, and none is replacing it.
 sentinels_name() {
   local CLI_LIMIT=5 node found=''
   for node in $(live_sentinels); do
-    found="$(master "$node") $(sentinel "$node" SENTINEL MASTER mymaster | grep -A1 -x flags | tail -n 1)"
+    found="$(master "$node") $(sentinel "$node" SENTINEL MASTER "$MASTER_NAME" | grep -A1 -x flags | tail -n 1)"
     [ "$found" = "$1 master" ] || { echo "The Sentinel $node has $found"; return 1; }
   done
   [ "$found" ]
@@ -504,7 +532,7 @@ master_is_up() {
 
 # preferred SENTINEL: print the healthy replicas that have priority 1 in this Sentinel's view.
 preferred() {
-  sentinel "$1" SENTINEL REPLICAS mymaster | paste - - | awk '{ field[$1] = $2 }
+  sentinel "$1" SENTINEL REPLICAS "$MASTER_NAME" | paste - - | awk '{ field[$1] = $2 }
     $1 == "slave-priority" && $2 == 1 && field["flags"] == "slave" { print field["name"] }'
 }
 
@@ -729,17 +757,22 @@ cluster_problems() {
   return 1
 }
 
-# check_cluster [--upgrading]: print each problem with the section that explains it, or else what was checked.
+# check_cluster [--upgrading] [--switching]: print each problem with the section that explains it, or else what was checked.
 check_cluster() {
-  local status=0 up problems
+  local status=0 up problems verdict="A failover wasn't checked."
   seed_answers || return
   problems=$(cluster_problems) || status=1
   mapfile -t up < <(CLI_LIMIT=5 nodes)
-  problems+=$'\n'$(SENTINELS='' failover_risks "$@" "${up[@]}")
+  problems+=$'\n'$(SENTINELS='' failover_risks "$@" "${up[@]}") || return
   ! redirect_if_quorum_lost <<< "$problems" | grep . && ((status == 0)) || return 1
   try_writes || return
+  if [[ $* != *--switching* ]]; then
+    problems=$(predict_cluster_failover) || return
+    [ -z "$problems" ] || { echo "$problems"; return 1; }
+    verdict=$(losses_survived "${up[@]}")
+  fi
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \
-    "each master has a connected replica, and 50 slots accept writes. Your keys and the placement weren't checked."
+    "each master has a connected replica, and 50 slots accept writes. $verdict The data was not compared."
 }
 
 # ---- What works now, but would break a failover ----
@@ -748,7 +781,11 @@ check_cluster() {
 # With --upgrading, the nodes may run different releases.
 failover_risks() {
   local CLI_LIMIT=2 node client info version versions='' answering=() is_upgrading=''
-  [ "${1-}" != --upgrading ] || { is_upgrading=yes; shift; }
+  while [[ ${1-} = -* ]]; do
+    [[ $1 =~ ^--(upgrading|switching)$ ]] || { refuse "the options are --upgrading and --switching, not $1."; return; }
+    [ "$1" != --upgrading ] || is_upgrading=yes
+    shift
+  done
   for node in "$@" ${SENTINELS-}; do
     if [[ " $* " = *" $node "* ]]; then client=cli; else client=sentinel; fi
     # Only a timeout skips the certificate, because a node with an expired one gives no INFO either.
@@ -814,11 +851,34 @@ accepts_login() {
 # rdb_report FILE: have the installed version read a snapshot, and print its report.
 rdb_report() { "${CLI%cli}check-rdb" "${1:?}" 2>&1; }
 
+# require_diskless NODE: refuse unless the server would stream a download. It does so only with repl-diskless-sync,
+# and after REPLCONF capa eof, whose failure --rdb ignores. Otherwise it first saves over its own snapshot.
+require_diskless() {
+  local reply why fix file
+  # The capability lasts only for this connection. -e also stops a redis-cli that is too old to announce it.
+  if reply=$(cli "$1" -e REPLCONF capa eof 2>&1 && cli "$1" -e CONFIG GET repl-diskless-sync 2>&1); then
+    [[ $reply != *repl-diskless-sync[[:space:]]yes* ]] || return 0
+    why="has repl-diskless-sync no" fix="run \"cli $1 CONFIG SET repl-diskless-sync yes\""
+  else
+    why=$(grep -m 1 -E 'NOPERM|unknown (sub)?command' <<< "$reply") ||
+      refuse "$1 gave no snapshot: $(tail -n 1 <<< "$reply")" || return
+    why="rejects a test for diskless sync ($why)" fix="allow this user +replconf +config|get"
+  fi
+  file=$({ cli "$1" -e CONFIG GET dir && cli "$1" -e CONFIG GET dbfilename; } 2> /dev/null |
+    sed -E 's/^(dir|dbfilename)( |$)//; /^$/d' | paste -sd /)
+  [[ $file = /* ]] || file="the dump.rdb in its data folder"
+  refuse "$1 $why, so a backup could make it overwrite its own snapshot.
+First copy $file to a safe place, on that server's host.
+Then $fix, and repeat the backup.
+If you can't, send BGSAVE, and copy the new snapshot when it is saved."
+}
+
 # back_up NODE FILE: download a server's snapshot to a new file, which gets its name only when it has been verified.
 back_up() (
   require_address "${1-}" || exit
   [ "${2-}" ] || refuse "set BACKUP_FILE to the path of a new file." || exit
   [[ ! -e $2 && ! -L $2 ]] || refuse "$2 exists, and a backup never replaces a file. Choose a new name." || exit
+  require_diskless "$1" || exit
   part=$(mktemp -- "$2.part-XXXX") || exit
   trap 'rm -f -- "$part"' EXIT
   # --rdb comes first, because only it has the options of a cli that you have defined yourself.
@@ -848,6 +908,7 @@ sync_from_valkey() (
   for request in PING ${secret:+"$login"} "REPLCONF capa eof rdb-only 1 version $version"; do
     printf '%s\r\n' "$request" >&4 && read -rt 5 reply <&3 && [[ $reply = [+-]* ]] || exit
   done
+  [[ $reply = +OK* ]] || { echo "${reply%$'\r'}" >&2; exit 1; }   # without capa eof, SYNC overwrites the server's snapshot
   printf 'SYNC\r\n' >&4
   while read -rt 60 reply <&3 && [ -z "$reply" ]; do :; done   # the server sends newlines until the snapshot begins
   case $reply in
@@ -859,14 +920,16 @@ sync_from_valkey() (
 
 # back_up_cluster FOLDER: save each master's snapshot in a new folder, and last the slot map, unless a slot has moved.
 back_up_cluster() {
-  local history map node
+  local history map masters node status=0
   [ "${1-}" ] || refuse "set BACKUP_FOLDER to the path of a new folder." || return
   seed_answers || return
   history=$(slot_history)
   slots_are_stable || refuse "a backup would miss keys. Solve that first." || return
   map=$(CLI_LIMIT=5 slots | grep ' [0-9]')
-  mkdir -m 700 -- "$1" || return
-  for node in $(cut -d' ' -f1 <<< "$map" | xargs); do back_up "$node" "$1/$node.rdb" || return; done
+  masters=$(cut -d' ' -f1 <<< "$map")
+  for node in $masters; do require_diskless "$node" || status=1; done
+  ((status == 0)) && mkdir -m 700 -- "$1" || return
+  for node in $masters; do back_up "$node" "$1/$node.rdb" || return; done
   [ "$(slot_history)" = "$history" ] || refuse "a migration or failover began during the backup. Delete $1, and repeat it." || return
   (cd -- "$1" && sha256sum -- *.rdb > checksums) && echo "$map" > "$1/slots" && check_backup "$1"
 }
@@ -907,4 +970,216 @@ describe_backup() {
   report=$(rdb_report "$1") || refuse "${CLI%cli}check-rdb rejects $1. It is missing, damaged, or from a newer version." || return
   echo "$(sed -n 's/^\[info\] \([0-9]*\) keys read$/\1/p' <<< "$report") keys of $1," \
     "from $(date -d "@$(sed -n "s/.*AUX FIELD ctime = '\([0-9]*\)'/\1/p" <<< "$report")" '+%F %T %Z')"
+}
+
+# ---- Would a failover succeed? ----
+# These assume that all nodes are healthy, so a check calls them only if it has found no other problem.
+# A loss is a pattern for the addresses that fail together: one node's, or HOST:* for a whole host.
+
+# is_rehearsal NODE...: all nodes share one loopback address, so nobody expects them to survive their host.
+is_rehearsal() { [[ $(printf '%s\n' "${@%:*}" | sort -u) =~ ^(127\.[0-9.]+|localhost)$ ]]; }
+
+# losses MASTER NODE...: print the ways to lose this master.
+losses() { echo "$1"; is_rehearsal "$@" || echo "${1%:*}:*"; }
+
+# survivors LOSS NODE...: print the nodes that are left.
+survivors() {
+  local node
+  # shellcheck disable=SC2053  # a loss is a pattern
+  for node in "${@:2}"; do [[ $node = $1 ]] || echo "$node"; done
+}
+
+# loss_problem LOSS CONSEQUENCE: report what would keep a failover from succeeding.
+loss_problem() {
+  local lost=$1
+  [[ $lost != *'*' ]] || lost="the host ${lost%:*}"
+  problem_line "if $lost failed, $2" "A failover would fail"
+}
+
+# losses_survived NODE...: print what a prediction without problems has shown.
+losses_survived() {
+  if is_rehearsal "$@"; then
+    echo "If a master's process failed, a replica would take over and accept writes. All nodes are on this host, so its loss wasn't checked."
+  else
+    echo "If a master or its host failed, a replica would take over and accept writes."
+  fi
+}
+
+# write_obstacle NODE COUNT: print why this replica would refuse writes as a master with so many replicas.
+write_obstacle() {
+  local info needed reply
+  reply=$(cli "$1" PING 2>&1) || true
+  [ "$reply" = PONG ] || { echo "it answers ${reply%% *}"; return; }
+  info=$(cli "$1" INFO | tr -d '\r')
+  # This field exists only while min-replicas-to-write is in force.
+  if [[ $info = *min_slaves_good_slaves:* ]]; then
+    needed=$(setting "$1" min-replicas-to-write)
+    [[ $needed && $needed -le $2 ]] ||
+      { echo "it has min-replicas-to-write ${needed:-above 0}, and the replicas left to follow it are $2"; return; }
+  fi
+  # A replica ignores its maxmemory until it's promoted.
+  awk -F: '{ field[$1] = $2 } /^db[0-9]+:.*,expires=[1-9]/ { has_ttl = 1 } END {
+    can_evict = field["maxmemory_policy"] ~ /^allkeys/ || (field["maxmemory_policy"] ~ /^volatile/ && has_ttl)
+    if (!can_evict && field["maxmemory"] > 0 && field["used_memory"] - field["mem_not_counted_for_evict"] > field["maxmemory"] + 0)
+      print "it is over its maxmemory, and can evict nothing" }' <<< "$info"
+}
+
+# ---- With Sentinel ----
+
+# predict_sentinel_failover: print why the Sentinels couldn't replace the master, and a note for each replica that they pass over.
+predict_sentinel_failover() {
+  local CLI_LIMIT=5 master node watcher loss found='' replicas watchers
+  local -A priority=() passed_over=() refusal=()
+  master=$(master) || { problem_line "no Sentinel names a master" "A crash"; return; }
+  read -ra watchers <<< "$SENTINELS"
+  # shellcheck disable=SC2086  # a list of addresses
+  mapfile -t replicas < <(survivors "$master" $SERVERS)
+  for node in "${replicas[@]}"; do
+    # The server's own value counts, because the Sentinels read it again before they choose.
+    priority[$node]=$(info_field "$node" slave_priority) || priority[$node]=0
+    refusal[$node]=$(promotion_obstacle "$node")
+    for watcher in "${watchers[@]}"; do passed_over[$watcher $node]=$(selection_obstacle "$watcher" "$node"); done
+  done
+  while [ -z "$found" ] && read -r loss; do
+    found=$(sentinel_loss_problems "$loss" | awk '!seen[$0]++')
+  done <<< "$(losses "$master" "${replicas[@]}" "${watchers[@]}")"
+  [ -z "$found" ] || { echo "$found"; return; }
+  for node in "${replicas[@]}"; do
+    for watcher in "${watchers[@]}"; do
+      found=${passed_over[$watcher $node]:-${refusal[$node]}}
+      [ -z "$found" ] || { echo "NOTE: $node couldn't take over or follow a new master, because $found."; break; }
+    done
+  done
+}
+
+# sentinel_loss_problems LOSS: judge the election, and then each possible leader's choice. Needs the caller's variables.
+sentinel_loss_problems() {
+  local voters count watcher quorum votes silent has_leader='' why=''
+  mapfile -t voters < <(survivors "$1" "${watchers[@]}")
+  count=${#voters[@]}
+  # A rehearsal stands for several hosts, where one Sentinel fails together with the master.
+  if ((count > 1)) && is_rehearsal "$master" "${replicas[@]}" "${watchers[@]}"; then count=$((count - 1)); fi
+  ((count * 2 > ${#watchers[@]})) ||
+    { loss_problem "$1" "only $count of ${#watchers[@]} Sentinels could be counted on, which is no majority"; return; }
+  for watcher in "${voters[@]}"; do
+    quorum=$(sentinel "$watcher" SENTINEL MASTER "$MASTER_NAME" | paste - - | awk '$1 == "quorum" { print $2 }')
+    # It takes down-after-milliseconds to flag a Sentinel that rejects the others' password.
+    mapfile -t silent < <(sentinel "$watcher" SENTINEL SENTINELS "$MASTER_NAME" | paste - - | awk '{ field[$1] = $2 }
+      $1 == "last-ok-ping-reply" && $2 > 5000 { print field["ip"] ":" field["port"] }')
+    votes=$((count - $(survivors "$1" "${silent[@]}" | wc -l)))
+    ((votes == count)) || why="the Sentinels that are left get no valid reply from each other, so they couldn't elect a leader"
+    ((votes >= ${quorum:-votes + 1} && votes * 2 > ${#watchers[@]})) || continue
+    has_leader=yes
+    choice_problems "$1" "$watcher"
+  done
+  [ "$has_leader" ] ||
+    loss_problem "$1" "${why:-only $count of ${#watchers[@]} Sentinels could be counted on, which is less than their quorum}"
+}
+
+# choice_problems LOSS SENTINEL: judge the replicas that this Sentinel may choose. Needs the caller's variables.
+choice_problems() {
+  local node why reasons='' best=0 chosen=() followers=0
+  for node in $(survivors "$1" "${replicas[@]}"); do
+    why=${passed_over[$2 $node]}
+    [[ $why || ${refusal[$node]} ]] || followers=$((followers + 1))
+    [ "${priority[$node]}" != 0 ] || why='it has replica-priority 0'
+    if [ "$why" ]; then
+      reasons+="; not $node, because $why"
+    elif ((best == 0 || priority[$node] < best)); then
+      best=${priority[$node]} chosen=("$node")
+    elif ((priority[$node] == best)); then
+      chosen+=("$node")   # The offset decides a tie, so either may win.
+    fi
+  done
+  ((best > 0)) || loss_problem "$1" "no replica could be promoted${reasons:-, because none would be left}"
+  for node in "${chosen[@]}"; do
+    [ -z "${refusal[$node]}" ] ||
+      { loss_problem "$1" "the Sentinels could choose $node and fail to promote it, because ${refusal[$node]}"; continue; }
+    why=$(write_obstacle "$node" $((followers - 1)))
+    [ -z "$why" ] || loss_problem "$1" "$node could take over and refuse writes, because $why"
+  done
+}
+
+# selection_obstacle SENTINEL NODE: print why this Sentinel passes over a replica. The limits are those of sentinelSelectSlave in sentinel.c.
+selection_obstacle() {
+  # The Sentinels hide such a replica from us, but not from themselves, so promotion_obstacle reports it.
+  ! has_field "$2" replica_announced 0 > /dev/null || return 0
+  sentinel "$1" SENTINEL REPLICAS "$MASTER_NAME" | paste - - | awk -v node="$2" -v id="$(info_field "$2" run_id)" '
+    BEGIN { why = "a Sentinel does not reach it at the address that it announces" }
+    { field[$1] = $2 }
+    $1 != "slave-priority" || (field["runid"] != id && field["name"] != node) { next }
+    field["flags"] != "slave" { why = "a Sentinel flags it " field["flags"]; next }
+    field["last-ok-ping-reply"] > 5000 { why = "a Sentinel gets no valid reply to PING"; next }
+    field["runid"] != id || field["info-refresh"] > 30000 { why = "a Sentinel gets no reply to INFO"; next }
+    { why = ""; exit }
+    END { if (why) print why }'
+}
+
+# promotion_obstacle NODE: print why the Sentinels' commands would fail on this replica.
+promotion_obstacle() {
+  local users user command
+  ! has_field "$1" replica_announced 0 > /dev/null || { echo "replica-announced no hides what they know about it"; return; }
+  users=$(cli "$1" CLIENT LIST | sed -n 's/.* name=sentinel-[0-9a-f]*-cmd .* user=\([^ ]*\).*/\1/p' | sort -u)
+  [ "$users" ] || { echo "its CLIENT LIST shows no Sentinel; check their password, and that they may run CLIENT SETNAME"; return; }
+  for user in $users; do
+    # The last five are one transaction, which fails as a whole.
+    for command in PING INFO MULTI 'SLAVEOF NO ONE' 'CONFIG REWRITE' 'CLIENT KILL TYPE normal' EXEC; do
+      # shellcheck disable=SC2086  # the words of a command
+      case $(cli "$1" ACL DRYRUN "$user" $command 2>&1) in
+        NOPERM*) echo "this shell's user may not run ACL DRYRUN to see whether they can"; return ;;
+        *'no permissions'* | *'not found'*) echo "their user $user can't run $command there"; return ;;
+      esac
+    done
+  done
+}
+
+# ---- With Cluster ----
+
+# predict_cluster_failover: print why a master with slots couldn't be replaced.
+predict_cluster_failover() {
+  local CLI_LIMIT=5 id address flags master ranges other link loss found slot_masters=()
+  local -A id_at=() replicas_of=() seen_as=() flags_of=() is_judged=()
+  while read -r id address _ master _ ranges; do
+    id_at[$address]=$id replicas_of[$master]+=" $address"
+    [[ $ranges != [0-9]* ]] || slot_masters+=("$address")
+    # Each node's own view counts, because a vote is asked for and given over the bus.
+    while read -r other _ flags master _ _ _ link _; do
+      [[ $flags != myself* ]] || flags_of[$address]=$flags
+      [[ $flags = *,fail* || $link != connected ]] || seen_as[$id $other]=$master
+    done <<< "$(cli "$address" CLUSTER NODES)"
+  done <<< "$(cluster_members)"
+  ((${#slot_masters[@]})) || { problem_line "$SEED_NODE lists no master with slots" "A crash"; return; }
+  for address in "${slot_masters[@]}"; do
+    found=''
+    while [ -z "$found" ] && read -r loss; do
+      found=$(cluster_loss_problems "$loss" "$address")
+    done <<< "$(losses "$address" "${!id_at[@]}")"
+    [[ -z $found || ${is_judged[$found]-} ]] || { echo "$found"; is_judged[$found]=yes; }
+  done
+}
+
+# cluster_loss_problems LOSS MASTER: judge as clusterHandleSlaveFailover does in Redis's source. Needs the caller's variables.
+cluster_loss_problems() {
+  local id=${id_at[$2]} voters left node voter votes why reasons='' has_successor=''
+  mapfile -t voters < <(survivors "$1" "${slot_masters[@]}")
+  ((${#voters[@]} * 2 > ${#slot_masters[@]})) ||
+    { loss_problem "$1" "only ${#voters[@]} of ${#slot_masters[@]} masters would be left to vote, which is no majority"; return; }
+  # shellcheck disable=SC2086  # a list of addresses
+  mapfile -t left < <(survivors "$1" ${replicas_of[$id]-})
+  for node in "${left[@]}"; do
+    votes=0
+    for voter in "${voters[@]}"; do
+      [[ ${seen_as[${id_at[$voter]} ${id_at[$node]}]-} != "$id" || -z ${seen_as[${id_at[$node]} ${id_at[$voter]}]-} ]] ||
+        votes=$((votes + 1))
+    done
+    if [[ ${flags_of[$node]-} = *nofailover* ]]; then
+      reasons+="; not $node, because it has cluster-replica-no-failover yes"
+    elif ((votes * 2 <= ${#slot_masters[@]})); then
+      reasons+="; not $node, because only $votes of the voting masters know and reach it"
+    else
+      has_successor=yes why=$(write_obstacle "$node" $((${#left[@]} - 1)))
+      [ -z "$why" ] || loss_problem "$1" "$node could take over and refuse writes, because $why"
+    fi
+  done
+  [ "$has_successor" ] || loss_problem "$1" "no replica could replace $2${reasons:-, because none would be left}"
 }

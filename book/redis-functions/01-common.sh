@@ -1,6 +1,6 @@
 # ---- Reach a node ----
 
-: "${SERVER:=redis-server}" "${CLI:=redis-cli}"
+: "${SERVER:=redis-server}" "${CLI:=redis-cli}" "${MASTER_NAME:=mymaster}"
 
 # cli HOST:PORT COMMAND: run redis-cli, with the guide's password and TLS if this host has them.
 # ADMIN_USER names another user than the default one.
@@ -71,7 +71,7 @@ problem_line() { echo "PROBLEM: $1. See $(section "$2")."; }
 section() {
   local page anchor=${1,,}
   case $1 in
-    'Check the deployment' | 'Planned switchover') page=routine-tasks ;;
+    'Check the deployment' | 'A failover would fail' | 'Planned switchover') page=routine-tasks ;;
     'Redis is slow' | 'A replica never finishes its sync' | 'An OOM kill or a failed fork' | 'Two masters' | TILT)
       page=runbooks-troubleshooting ;;
     'Rejected commands' | 'Too many clients') page=alerts ;;

@@ -16,10 +16,12 @@ triage() {
   facts=$(triage_nodes "${examined[@]}")
   fact_lines node
   facts+=$'\n'$(triage_together; triage_deployment; triage_risks)
+  grep -q ^PROBLEM <<< "$facts" || facts+=$'\n'$(triage_failover)
   problems=$(awk '/^PROBLEM/ && !seen[$0]++' <<< "$facts" | grep -vFf <(fact_lines explains)) || true
   problems=$(redirect_if_quorum_lost <<< "$problems")
   checked=$(fact_lines checked | awk '!seen[$0]++ { printf "; %s", $0 }')
   checked="which nodes answer ($(fact_lines id | wc -l) of $(fact_lines node | wc -l))$checked."
+  grep ^NOTE <<< "$facts" || true
   [ "$problems" ] || { echo "OK: found no problem. Checked $checked"; return; }
   echo "$problems"
   [[ $facts != *'gave no answer in'* ]] || echo 'NOTE: a silent node may only be cut off, and still take writes.' \
@@ -84,6 +86,25 @@ triage_risks() {
   echo "checked the releases, certificates and masterauth"
 }
 
+# triage_failover: predict a failover of the healthy nodes in `facts`.
+triage_failover() {
+  local SERVERS SENTINELS SEED_NODE S='' nodes scope='or its host'
+  SERVERS=$(fact_lines server | xargs) SENTINELS=$(fact_lines sentinel | xargs)
+  SEED_NODE=$(fact_lines cluster | sed -n 1p)
+  if [ "$SEED_NODE" ]; then
+    predict_cluster_failover
+    mapfile -t nodes < <(nodes)
+  elif [ "$SERVERS" ] && grep -qx 'needs sentinel_problems' <<< "$facts"; then
+    predict_sentinel_failover
+    read -ra nodes <<< "$SERVERS $SENTINELS"
+  else
+    echo "checked no failover"
+    return
+  fi
+  ! is_rehearsal "${nodes[@]}" || scope='but not of this host'
+  echo "checked the loss of a master, $scope"
+} 2> /dev/null
+
 # triage_node NODE server|sentinel: print one node's problems, and the facts that the other steps need.
 triage_node() {
   local node=$1 ask=cli reply status=0 name value
@@ -131,22 +152,22 @@ was_oom_killed() {
     dmesg 2> /dev/null | grep "Killed process $pid " > /dev/null
 }
 
-# triage_sentinel NODE TILT INFO: report a Sentinel's masters. sentinel_problems judges only mymaster.
+# triage_sentinel NODE TILT INFO: report a Sentinel's masters. sentinel_problems judges only MASTER_NAME.
 triage_sentinel() {
   local name status address watched=''
   while read -r name status address; do
     watched+=", $name is $address"
-    if [ "$name" = mymaster ]; then echo "knows server $address"; continue; fi
+    if [ "$name" = "$MASTER_NAME" ]; then echo "knows server $address"; continue; fi
     echo "names $1 $name $address"
     [ "$status" = ok ] || problem_line "$1 reports $status for $address" "A crash"
   done < <(sed -n 's/^master[0-9]*:name=\(.*\),status=\(.*\),address=\([^,]*\),.*/\1 \2 \3/p' <<< "$3")
   printf '%s\n' "node $1 sentinel$watched" "sentinel $1"
-  if [[ $watched && $watched != *', mymaster is '* ]]; then
+  if [[ $watched && $watched != *", $MASTER_NAME is "* ]]; then
     [ "$2" = 0 ] || problem_line "the Sentinel $1 is in TILT mode" "TILT"
     return 0
   fi
   echo "needs sentinel_problems"
-  for name in REPLICAS SENTINELS; do sentinel "$1" SENTINEL "$name" mymaster 2> /dev/null; done | awk '
+  for name in REPLICAS SENTINELS; do sentinel "$1" SENTINEL "$name" "$MASTER_NAME" 2> /dev/null; done | awk '
     last == "ip" { ip = $0 }
     last == "port" { port = $0 }
     last == "flags" && /^(slave|sentinel)$/ { print "knows", ($0 == "slave" ? "server" : $0), ip ":" port }

@@ -46,6 +46,6 @@ check_replication() {
   local problems
   # shellcheck disable=SC2086  # a list of addresses
   problems=$(server_problems && failover_risks "$@" $SERVERS) || return
-  echo "${problems:-OK: of $SERVERS, one is the master and accepts writes, and the others follow it with their links up. Their data was not compared.}"
+  echo "${problems:-OK: of $SERVERS, one is the master and accepts writes, and the others follow it with their links up. Their data was not compared, and nothing here replaces a failed master.}"
   [ -z "$problems" ]
 }

@@ -1,5 +1,5 @@
 # ---- Sentinel ----
-# These also use SENTINELS, the addresses of all Sentinels, and S, the one to ask first.
+# These also use SENTINELS, the addresses of all Sentinels, S, the one to ask first, and MASTER_NAME.
 
 # sentinel_answers SENTINEL: the Sentinel is up.
 sentinel_answers() { CLI_LIMIT=5 sentinel "$1" -e PING &> /dev/null; }
@@ -14,7 +14,7 @@ live_sentinels() {
 master() {
   local CLI_LIMIT=5 node reply
   for node in ${1:-${S-} $SENTINELS}; do
-    reply=$(sentinel "$node" -e SENTINEL GET-MASTER-ADDR-BY-NAME mymaster 2> /dev/null) &&
+    reply=$(sentinel "$node" -e SENTINEL GET-MASTER-ADDR-BY-NAME "$MASTER_NAME" 2> /dev/null) &&
       echo "${reply/$'\n'/:}" && return
   done
   return 1
@@ -26,12 +26,12 @@ setting() { cli "$1" CONFIG GET "$2" 2> /dev/null | sed -n 2p || true; }
 # sentinel_problems: print what is wrong with the Sentinels, and then with the servers.
 sentinel_problems() {
   local CLI_LIMIT=5 node info reply master='' unseen='' all_up=yes priorities='' replicas peers
-  local status='name=mymaster,status=([a-z]+),address=([^,]+),slaves=([0-9]+),sentinels=([0-9]+)'
+  local status=',status=([a-z]+),address=([^,]+),slaves=([0-9]+),sentinels=([0-9]+)'
   replicas=$(($(wc -w <<< "${SERVERS:?}") - 1)) peers=$(wc -w <<< "${SENTINELS:?}")
   for node in $SENTINELS; do
     info=$(sentinel "$node" INFO sentinel 2>&1 | tr -s '\r\n' ' ')
-    if ! [[ $info =~ $status ]]; then
-      [[ $info != *sentinel_masters* ]] || info="it doesn't monitor mymaster"
+    if ! [[ $info =~ :name="$MASTER_NAME"$status ]]; then
+      [[ $info != *sentinel_masters* ]] || info="it doesn't monitor $MASTER_NAME; set MASTER_NAME if yours has another name"
       problem_line "the Sentinel $node is down (${info:-no answer})" "A crash"
       all_up=''
       continue
@@ -41,7 +41,7 @@ sentinel_problems() {
     [ "$1" = ok ] || problem_line "the Sentinel $node can't reach the master $2" "A crash"
     [ "${master:=$2}" = "$2" ] ||
       problem_line "the Sentinels disagree: $node names $2, and another names $master" "Two masters"
-    reply=$(sentinel "$node" SENTINEL CKQUORUM mymaster 2>&1)
+    reply=$(sentinel "$node" SENTINEL CKQUORUM "$MASTER_NAME" 2>&1)
     case $reply in
       "OK $peers "*) (($3 >= replicas)) || unseen=$node ;;
       OK*) unseen=$node ;;
@@ -67,21 +67,28 @@ sentinel_problems() {
     problem_line "every replica that answers has replica-priority 0, so none can be promoted" "Change a setting"
 }
 
-# check_sentinel [--upgrading]: judge the Sentinels and their servers.
+# check_sentinel [--upgrading] [--switching]: judge the Sentinels and their servers, and whether a failover would succeed.
 check_sentinel() {
-  local problems
+  local problems prediction='' verdict="A failover wasn't checked."
   # shellcheck disable=SC2086  # a list of addresses
   problems=$(sentinel_problems && failover_risks "$@" $SERVERS) || return
-  problems=$(redirect_if_quorum_lost <<< "$problems")
-  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepts writes, and the other servers follow it with their links up. Their data was not compared.}"
-  [ -z "$problems" ]
+  [ -z "$problems" ] || { redirect_if_quorum_lost <<< "$problems"; return 1; }
+  if [[ $* != *--switching* ]]; then
+    prediction=$(predict_sentinel_failover) || return
+    # shellcheck disable=SC2086  # lists of addresses
+    verdict=$(losses_survived $SERVERS $SENTINELS)
+  fi
+  [ -z "$prediction" ] || echo "$prediction"
+  [[ $prediction != PROBLEM* ]] || return 1
+  echo "OK: the Sentinels $SENTINELS have a quorum, and agree on the master $(master). It accepts writes," \
+    "and the other servers follow it with their links up. $verdict The data was not compared."
 }
 
 # sentinels_name NODE: every Sentinel that is up has this master, and none is replacing it.
 sentinels_name() {
   local CLI_LIMIT=5 node found=''
   for node in $(live_sentinels); do
-    found="$(master "$node") $(sentinel "$node" SENTINEL MASTER mymaster | grep -A1 -x flags | tail -n 1)"
+    found="$(master "$node") $(sentinel "$node" SENTINEL MASTER "$MASTER_NAME" | grep -A1 -x flags | tail -n 1)"
     [ "$found" = "$1 master" ] || { echo "The Sentinel $node has $found"; return 1; }
   done
   [ "$found" ]
@@ -95,7 +102,7 @@ master_is_up() {
 
 # preferred SENTINEL: print the healthy replicas that have priority 1 in this Sentinel's view.
 preferred() {
-  sentinel "$1" SENTINEL REPLICAS mymaster | paste - - | awk '{ field[$1] = $2 }
+  sentinel "$1" SENTINEL REPLICAS "$MASTER_NAME" | paste - - | awk '{ field[$1] = $2 }
     $1 == "slave-priority" && $2 == 1 && field["flags"] == "slave" { print field["name"] }'
 }
 

@@ -209,15 +209,20 @@ cluster_problems() {
   return 1
 }
 
-# check_cluster [--upgrading]: print each problem with the section that explains it, or else what was checked.
+# check_cluster [--upgrading] [--switching]: print each problem with the section that explains it, or else what was checked.
 check_cluster() {
-  local status=0 up problems
+  local status=0 up problems verdict="A failover wasn't checked."
   seed_answers || return
   problems=$(cluster_problems) || status=1
   mapfile -t up < <(CLI_LIMIT=5 nodes)
-  problems+=$'\n'$(SENTINELS='' failover_risks "$@" "${up[@]}")
+  problems+=$'\n'$(SENTINELS='' failover_risks "$@" "${up[@]}") || return
   ! redirect_if_quorum_lost <<< "$problems" | grep . && ((status == 0)) || return 1
   try_writes || return
+  if [[ $* != *--switching* ]]; then
+    problems=$(predict_cluster_failover) || return
+    [ -z "$problems" ] || { echo "$problems"; return 1; }
+    verdict=$(losses_survived "${up[@]}")
+  fi
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \
-    "each master has a connected replica, and 50 slots accept writes. Your keys and the placement weren't checked."
+    "each master has a connected replica, and 50 slots accept writes. $verdict The data was not compared."
 }

@@ -4,7 +4,11 @@
 # With --upgrading, the nodes may run different releases.
 failover_risks() {
   local CLI_LIMIT=2 node client info version versions='' answering=() is_upgrading=''
-  [ "${1-}" != --upgrading ] || { is_upgrading=yes; shift; }
+  while [[ ${1-} = -* ]]; do
+    [[ $1 =~ ^--(upgrading|switching)$ ]] || { refuse "the options are --upgrading and --switching, not $1."; return; }
+    [ "$1" != --upgrading ] || is_upgrading=yes
+    shift
+  done
   for node in "$@" ${SENTINELS-}; do
     if [[ " $* " = *" $node "* ]]; then client=cli; else client=sentinel; fi
     # Only a timeout skips the certificate, because a node with an expired one gives no INFO either.

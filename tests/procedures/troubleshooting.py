@@ -5,6 +5,7 @@ instead of 26379, because those are the ones that a test can reserve.
 """
 
 import contextlib
+import itertools
 import os
 import re
 import subprocess
@@ -55,8 +56,8 @@ def inline(text):
 class Node:
     """A server or Sentinel. The test reaches it by a Unix socket, whatever is wrong with TLS."""
 
-    def __init__(self, host, port, password):
-        self.host, self.port, self.address = host, port, f"{HOST}:{port}"
+    def __init__(self, host, port, password, ip):
+        self.host, self.ip, self.port, self.address = host, ip, port, f"{ip}:{port}"
         self.config = host.folder / f"etc/redis/{port}.conf"
         self.log = host.folder / f"var/log/redis/{port}.log"
         self.data = host.folder / f"var/lib/redis/{port}"
@@ -124,7 +125,7 @@ class Node:
 
 
 class Host:
-    """A host like those of the deployment guide."""
+    """A host like those of the deployment guide. A node's `ip` can put it on another one."""
 
     def __init__(self, folder, cleanup):
         self.folder, self.cleanup = folder, cleanup
@@ -140,21 +141,22 @@ class Host:
                 -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:{HOST}
         """)
 
-    def server(self, *settings, command=()):
-        node = self._node(free_port(with_bus=True), PASSWORD)
+    def server(self, *settings, command=(), ip=HOST):
+        node = self._node(free_port(with_bus=True), PASSWORD, ip)
         node.configure(
             f"masterauth {PASSWORD}", "repl-diskless-sync-delay 0", "rdbcompression no", *settings
         )
         return node.start(*command)
 
-    def replica(self, master, *settings, command=()):
-        return self.server(f"replicaof {HOST} {master.port}", *settings, command=command)
+    def replica(self, master, *settings, **options):
+        return self.server(f"replicaof {master.ip} {master.port}", *settings, **options)
 
-    def sentinel(self, master, *settings, quorum=1):
-        node = self._node(free_port(with_bus=True) + BUS_PORT_OFFSET, SENTINEL_PASSWORD)
+    def sentinel(self, master, *settings, quorum=1, ip=HOST):
+        node = self._node(free_port(with_bus=True) + BUS_PORT_OFFSET, SENTINEL_PASSWORD, ip)
         node.configure(
-            f"sentinel monitor mymaster {HOST} {master.port} {quorum}",
+            f"sentinel monitor mymaster {master.ip} {master.port} {quorum}",
             f"sentinel auth-pass mymaster {PASSWORD}",
+            f"sentinel sentinel-pass {SENTINEL_PASSWORD}",
             "sentinel down-after-milliseconds mymaster 600000",
             *settings,
         )
@@ -208,12 +210,13 @@ class Host:
     def wait_for_triage(self, *titles, **variables):
         until(lambda: self.triage(**variables) == set(titles), lambda: self.report, seconds=60)
 
-    def _node(self, port, password):
-        node, certificates = Node(self, port, password), self.folder / "etc/redis"
+    def _node(self, port, password, ip):
+        node, certificates = Node(self, port, password, ip), self.folder / "etc/redis"
         node.data.mkdir()
         node.log.touch()
         node.configure(
-            *(f"bind {HOST}", "port 0", f"tls-port {port}", f"unixsocket {node.socket}"),
+            *(f"bind {ip}", f"bind-source-addr {ip}"),
+            *("port 0", f"tls-port {port}", f"unixsocket {node.socket}"),
             f"tls-cert-file {certificates}/{HOST}.crt",
             f"tls-key-file {certificates}/{HOST}.key",
             f"tls-ca-cert-file {certificates}/ca.crt",
@@ -245,13 +248,27 @@ def with_sentinel(host, *settings):
 
 
 def in_a_cluster(host):
-    """Start a Cluster of one shard. Return its servers, and the check's variables."""
-    settings = ("cluster-enabled yes", "tls-cluster yes", "cluster-node-timeout 60000")
-    master, replica = host.server(*settings), host.server(*settings)
-    master.call("CLUSTER ADDSLOTSRANGE 0 16383")
-    master.call(f"CLUSTER MEET {HOST} {replica.port}")
-    until(lambda: "OK" in host.run(f"cli {replica} CLUSTER REPLICATE $(id_of {master})"))
+    """Start a Cluster of three shards. Return the first one's servers, and the check's variables."""
+    (master, replica), *_ = start_cluster(host, [[HOST, HOST]] * 3)
     return master, replica, {"SEED_NODE": master}
+
+
+def start_cluster(host, layout):
+    """Start a shard for each list of IP addresses, whose first is the master's, and return them."""
+    settings = ("cluster-enabled yes", "tls-cluster yes", "cluster-node-timeout 60000")
+    settings += ("cluster-allow-replica-migration no",)
+    shards = [[host.server(*settings, ip=ip) for ip in ips] for ips in layout]
+    nodes = [node for shard in shards for node in shard]
+    for number, (master, *_) in enumerate(shards):
+        first, end = (16384 * each // len(shards) for each in (number, number + 1))
+        master.call(f"CLUSTER ADDSLOTSRANGE {first} {end - 1}")
+        master.call(f"CLUSTER SET-CONFIG-EPOCH {number + 1}")
+    for node, other in itertools.combinations(nodes, 2):
+        node.call(f"CLUSTER MEET {other.ip} {other.port}")
+    for master, *replicas in shards:
+        for replica in replicas:
+            host.run(f"wait_until cli {replica} -e CLUSTER REPLICATE $(id_of {master})")
+    return shards
 
 
 def store(node, count, size):
