@@ -128,9 +128,11 @@ choice_problems() {
 
 # selection_obstacle SENTINEL NODE: print why this Sentinel passes over a replica. The limits are those of sentinelSelectSlave in sentinel.c.
 selection_obstacle() {
+  local id
   # The Sentinels hide such a replica from us, but not from themselves, so promotion_obstacle reports it.
   ! has_field "$2" replica_announced 0 > /dev/null || return 0
-  sentinel "$1" SENTINEL REPLICAS "$MASTER_NAME" | paste - - | awk -v node="$2" -v id="$(info_field "$2" run_id)" '
+  id=$(info_field "$2" run_id) || id=unknown
+  sentinel "$1" SENTINEL REPLICAS "$MASTER_NAME" | paste - - | awk -v node="$2" -v id="$id" '
     BEGIN { why = "a Sentinel does not reach it at the address that it announces" }
     { field[$1] = $2 }
     $1 != "slave-priority" || (field["runid"] != id && field["name"] != node) { next }

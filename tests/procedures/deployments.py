@@ -19,7 +19,7 @@ def operated_sentinels(world):
         fill(lab, lab.servers)
         shell.set(SERVERS=list(lab.servers), SENTINELS=list(lab.sentinels))
         wait(lab, lambda state: state.settled)  # cheaper than polling with the shell
-        shell.step("wait_until check_sentinel")
+        shell.step("wait_until check_sentinel --switching")  # all nodes share one host
         yield lab, shell
 
 
@@ -29,5 +29,5 @@ def operated_cluster(world, masters=3):
     with cluster(world, masters=masters, replicas=1, config=config) as lab, lab_shell(lab) as shell:
         store_existing_keys(lab.client())
         shell.set(SEED_NODE=lab.find("redis-1"))
-        shell.step("wait_until check_cluster")
+        shell.step("wait_until check_cluster --switching")  # two masters could elect nobody
         yield lab, shell

@@ -21,7 +21,7 @@ def test_the_check_finds_faults_of_the_servers():
     with operated_sentinels("sim") as (lab, shell):
         master, replica, other = lab.servers
         send(lab, other, "CONFIG SET replica-priority 0")
-        shell.step("check_sentinel")
+        shell.step("check_sentinel --switching")
         send(lab, replica, "CONFIG SET replica-priority 0")
         assert_problem(shell, "none can be promoted", "Change a setting")
         send(lab, replica, "CONFIG SET replica-priority 1 min-replicas-to-write 99")
@@ -63,7 +63,7 @@ def test_the_check_finds_sentinels_that_are_in_tilt_or_disagree():
         lab.run_for(1)
         assert_problem(shell, "is in TILT mode", "TILT")
         lab.run_for(30)
-        shell.step("wait_until check_sentinel")
+        shell.step("wait_until check_sentinel --switching")
         send(lab, sentinel, "SENTINEL SET mymaster quorum 4")
         assert_problem(shell, "fewer Sentinels than its quorum", "Change a setting")
         monitor = f"SENTINEL MONITOR mymaster {replica.host} {replica.port} 2"

@@ -103,7 +103,7 @@ def lock_out_the_follower(replicas, sentinels):
 def fail_to_save(replicas, _):
     psutil.Process(replicas[0].process.pid).rlimit(resource.RLIMIT_FSIZE, (100_000, 100_000))
     replicas[0].client.config_set("save", "3600 1")
-    until(lambda: replicas[0].client.dbsize())
+    until(replicas[0].client.dbsize)
     replicas[0].call("BGSAVE")
     replicas[0].wait_for_field("rdb_last_bgsave_status", "err")
 

@@ -173,4 +173,5 @@ def test_a_sentinel_that_an_upgrade_skipped_is_reported(old_program, host, advic
     sentinel.start(old_program)
     ((text, title),) = problems(host, script, SENTINELS=sentinel)
     assert title == "Upgrade"
-    assert re.search(rf"redis 7\.0 on {sentinel}; {advice_server.replace('-', ' ')}", text)
+    product, release = re.match(r"(\w+)-(\d+\.\d+)", advice_server).groups()
+    assert f"redis 7.0 on {sentinel}; {product} {release} on {master}" in text

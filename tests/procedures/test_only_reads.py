@@ -151,7 +151,7 @@ def run_as_a_reader(host, deploy, server):
 
     reads = (*SERVER_READS, *(VALKEY_READS if server == VALKEY else ()), "SETRANGE")
     logs = {}
-    for node in (master, replica):
+    for node in host.servers:
         node.call(f"ACL SETUSER reader on >{PASSWORD} ~runbook:* {acl_rules(reads)}")
         logs[f"cli {node}"] = f"ADMIN_USER= cli {node} ACL LOG"
     if sentinel := variables.get("SENTINELS"):

@@ -42,6 +42,7 @@ pytestmark = pytest.mark.integration
 
 CRASH, CERTIFICATES = "A crash", "Renew certificates"
 MB = 2**20
+NO_FAILOVER = "A failover would fail"
 CLUSTER = ("cluster-enabled yes", "tls-cluster yes")
 NOBODY = ("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups")
 
@@ -122,7 +123,7 @@ def test_triage_finds_that_the_sentinels_have_no_majority(host):
 def test_triage_accepts_another_master_name_and_a_second_address(host):
     master = host.server()
     sentinel = host.sentinel(master)
-    assert host.triage(f"{HOST}:0{master.port}", sentinel) == set(), host.report
+    assert host.triage(f"{HOST}:0{master.port}", sentinel) == {NO_FAILOVER}, host.report
     assert "(2 of 2)" in host.report
     sentinel.call("SENTINEL REMOVE mymaster")
     assert host.triage() == {CRASH}
@@ -582,7 +583,7 @@ def test_two_masters_in_a_cluster(host):
     old.call("CLUSTER ADDSLOTSRANGE 0 16383")
     old.call(f"CLUSTER MEET {HOST} {new.port}")
     until(lambda: "OK" in host.run(f"cli {new} CLUSTER REPLICATE $(cli {old} CLUSTER MYID)"))
-    host.wait_for_triage()
+    host.wait_for_triage(NO_FAILOVER)  # no other master could vote
     old.call("CONFIG SET min-replicas-to-write 2")
     assert host.triage() == {"Rejected commands"}
     old.call("CONFIG SET min-replicas-to-write 0")
@@ -621,7 +622,7 @@ def test_the_masters_of_different_slots_are_no_problem_but_an_open_slot_is(host)
 def test_a_stalled_sentinel_reports_no_master_as_down_until_tilt_ends(host):
     master = host.server()
     sentinel = host.sentinel(master)
-    host.wait_for_triage()
+    host.wait_for_triage(NO_FAILOVER)  # there is no replica
     sentinel.stop()
     defaults = sentinel.start().call("SENTINEL DEBUG")
     assert [defaults[defaults.index(name) + 1] for name in (b"TILT-TRIGGER", b"TILT-PERIOD")] == [
@@ -648,4 +649,4 @@ def test_a_stalled_sentinel_reports_no_master_as_down_until_tilt_ends(host):
     host.run(wait, FAULTY_NODE=sentinel)
     until(lambda: sentinel.call(ask)[0] == 1)
     master.start()
-    host.wait_for_triage()
+    host.wait_for_triage(NO_FAILOVER)

@@ -128,7 +128,7 @@ class Host:
     """A host like those of the deployment guide. A node's `ip` can put it on another one."""
 
     def __init__(self, folder, cleanup):
-        self.folder, self.cleanup = folder, cleanup
+        self.folder, self.cleanup, self.servers = folder, cleanup, []
         for path in ("etc/redis", "var/log/redis", "var/lib/redis"):
             (folder / path).mkdir(parents=True)
         self.run(f"""
@@ -146,6 +146,7 @@ class Host:
         node.configure(
             f"masterauth {PASSWORD}", "repl-diskless-sync-delay 0", "rdbcompression no", *settings
         )
+        self.servers.append(node)
         return node.start(*command)
 
     def replica(self, master, *settings, **options):
@@ -248,7 +249,7 @@ def with_sentinel(host, *settings):
 
 
 def in_a_cluster(host):
-    """Start a Cluster of three shards. Return the first one's servers, and the check's variables."""
+    """Start a Cluster of three shards. Return the first's servers, and the check's variables."""
     (master, replica), *_ = start_cluster(host, [[HOST, HOST]] * 3)
     return master, replica, {"SEED_NODE": master}
 
