@@ -220,7 +220,8 @@ check_cluster() {
   try_writes || return
   if [[ $* != *--switching* ]]; then
     problems=$(predict_cluster_failover) || return
-    [ -z "$problems" ] || { echo "$problems"; return 1; }
+    [ -z "$problems" ] || echo "$problems"
+    [[ $problems != PROBLEM* ]] || return 1
     verdict=$(losses_survived "${up[@]}")
   fi
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \

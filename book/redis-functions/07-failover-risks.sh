@@ -39,7 +39,7 @@ certificate_problem() {
 
 # masterauth_problems SERVER...: print each server that couldn't log in to one of the others, since a failover can swap any roles.
 masterauth_problems() {
-  local node other settings user masterauth hash
+  local node other settings user masterauth hash reply
   local -A users_of=()
   (($# > 1)) || return 0
   for node; do users_of[$node]=$(cli "$node" ACL LIST 2> /dev/null | grep '^user ') || true; done
@@ -49,7 +49,11 @@ masterauth_problems() {
     hash=${masterauth:+$(printf %s "$masterauth" | sha256sum | cut -c 1-64)}
     for other; do
       [[ $other != "$node" && ${users_of[$other]} ]] || continue
-      if [[ $(cli "$other" ACL DRYRUN "${user:-default}" PSYNC '?' -1 2>&1) = *'no permissions'* ]]; then
+      reply=$(cli "$other" ACL DRYRUN "${user:-default}" PSYNC '?' -1 2>&1) || true
+      if [[ $reply = NOPERM* ]]; then
+        problem_line "this shell's user needs +acl|dryrun on $other to see whether $node could sync from it" "Check the deployment"
+        break
+      elif [[ $reply = *'no permissions'* ]]; then
         problem_line "$other doesn't allow the user ${user:-default} to run PSYNC, so $node can't sync from it. Give that user +psync +replconf +ping" "Change a password"
         break
       fi

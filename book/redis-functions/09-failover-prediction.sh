@@ -50,12 +50,20 @@ write_obstacle() {
       print "it is over its maxmemory, and can evict nothing" }' <<< "$info"
 }
 
+# timeouts_note SETTING: name the voter with the longest timeout in the caller's `timeout_of`, if they differ.
+timeouts_note() {
+  local node
+  for node in "${!timeout_of[@]}"; do echo "${timeout_of[$node]:-0} $node"; done | sort -n | awk -v name="$1" '
+    NR == 1 { shortest = $1 } { longest = $1; node = $2 }
+    END { if (longest != shortest) print "NOTE: " node " has " name " " longest ", and another has " shortest ". A failover may wait for the longer one." }'
+}
+
 # ---- With Sentinel ----
 
 # predict_sentinel_failover: print why the Sentinels couldn't replace the master, and a note for each replica that they pass over.
 predict_sentinel_failover() {
   local CLI_LIMIT=5 master node watcher loss found='' replicas watchers
-  local -A priority=() passed_over=() refusal=()
+  local -A priority=() passed_over=() refusal=() abstention=() timeout_of=()
   master=$(master) || { problem_line "no Sentinel names a master" "A crash"; return; }
   read -ra watchers <<< "$SENTINELS"
   # shellcheck disable=SC2086  # a list of addresses
@@ -65,6 +73,10 @@ predict_sentinel_failover() {
     priority[$node]=$(info_field "$node" slave_priority) || priority[$node]=0
     refusal[$node]=$(promotion_obstacle "$node")
     for watcher in "${watchers[@]}"; do passed_over[$watcher $node]=$(selection_obstacle "$watcher" "$node"); done
+  done
+  for watcher in "${watchers[@]}"; do
+    ((${#watchers[@]} == 1)) || abstention[$watcher]=$(denied_to_sentinels sentinel "$watcher" 'SENTINEL IS-MASTER-DOWN-BY-ADDR 0 0 0 0')
+    timeout_of[$watcher]=$(master_field "$watcher" down-after-milliseconds)
   done
   while [ -z "$found" ] && read -r loss; do
     found=$(sentinel_loss_problems "$loss" | awk '!seen[$0]++')
@@ -76,11 +88,15 @@ predict_sentinel_failover() {
       [ -z "$found" ] || { echo "NOTE: $node couldn't take over or follow a new master, because $found."; break; }
     done
   done
+  timeouts_note down-after-milliseconds
 }
+
+# master_field SENTINEL NAME: print one field of SENTINEL MASTER.
+master_field() { sentinel "$1" SENTINEL MASTER "$MASTER_NAME" | paste - - | awk -v name="$2" '$1 == name { print $2 }'; }
 
 # sentinel_loss_problems LOSS: judge the election, and then each possible leader's choice. Needs the caller's variables.
 sentinel_loss_problems() {
-  local voters count watcher quorum votes silent has_leader='' why=''
+  local voters count watcher other quorum votes silent has_leader='' why=''
   mapfile -t voters < <(survivors "$1" "${watchers[@]}")
   count=${#voters[@]}
   # A rehearsal stands for several hosts, where one Sentinel fails together with the master.
@@ -88,12 +104,16 @@ sentinel_loss_problems() {
   ((count * 2 > ${#watchers[@]})) ||
     { loss_problem "$1" "only $count of ${#watchers[@]} Sentinels could be counted on, which is no majority"; return; }
   for watcher in "${voters[@]}"; do
-    quorum=$(sentinel "$watcher" SENTINEL MASTER "$MASTER_NAME" | paste - - | awk '$1 == "quorum" { print $2 }')
+    quorum=$(master_field "$watcher" quorum)
     # It takes down-after-milliseconds to flag a Sentinel that rejects the others' password.
     mapfile -t silent < <(sentinel "$watcher" SENTINEL SENTINELS "$MASTER_NAME" | paste - - | awk '{ field[$1] = $2 }
       $1 == "last-ok-ping-reply" && $2 > 5000 { print field["ip"] ":" field["port"] }')
     votes=$((count - $(survivors "$1" "${silent[@]}" | wc -l)))
     ((votes == count)) || why="the Sentinels that are left get no valid reply from each other, so they couldn't elect a leader"
+    for other in "${voters[@]}"; do
+      [[ $other != "$watcher" && ${abstention[$other]-} && " ${silent[*]} " != *" $other "* ]] || continue
+      votes=$((votes - 1)) why="the vote of the Sentinel $other couldn't be counted on, because ${abstention[$other]}"
+    done
     ((votes >= ${quorum:-votes + 1} && votes * 2 > ${#watchers[@]})) || continue
     has_leader=yes
     choice_problems "$1" "$watcher"
@@ -120,7 +140,7 @@ choice_problems() {
   ((best > 0)) || loss_problem "$1" "no replica could be promoted${reasons:-, because none would be left}"
   for node in "${chosen[@]}"; do
     [ -z "${refusal[$node]}" ] ||
-      { loss_problem "$1" "the Sentinels could choose $node and fail to promote it, because ${refusal[$node]}"; continue; }
+      { loss_problem "$1" "the Sentinels could choose $node, and may fail to promote it, because ${refusal[$node]}"; continue; }
     why=$(write_obstacle "$node" $((followers - 1)))
     [ -z "$why" ] || loss_problem "$1" "$node could take over and refuse writes, because $why"
   done
@@ -145,17 +165,25 @@ selection_obstacle() {
 
 # promotion_obstacle NODE: print why the Sentinels' commands would fail on this replica.
 promotion_obstacle() {
-  local users user command
   ! has_field "$1" replica_announced 0 > /dev/null || { echo "replica-announced no hides what they know about it"; return; }
-  users=$(cli "$1" CLIENT LIST | sed -n 's/.* name=sentinel-[0-9a-f]*-cmd .* user=\([^ ]*\).*/\1/p' | sort -u)
+  # The last five are one transaction, which fails as a whole.
+  denied_to_sentinels cli "$1" PING INFO MULTI 'SLAVEOF NO ONE' 'CONFIG REWRITE' 'CLIENT KILL TYPE normal' EXEC
+}
+
+# denied_to_sentinels cli|sentinel NODE COMMAND...: print why the Sentinels that are connected to a node may be unable to run these.
+denied_to_sentinels() {
+  local client=$1 node=$2 clients users user command
+  local blind="this shell's user needs +client|list +acl|dryrun there to see what the Sentinels may do"
+  clients=$("$client" "$node" CLIENT LIST 2>&1) || true
+  [[ $clients != NOPERM* ]] || { echo "$blind"; return; }
+  users=$(sed -n 's/.* name=sentinel-[0-9a-f]*-cmd .* user=\([^ ]*\).*/\1/p' <<< "$clients" | sort -u)
   [ "$users" ] || { echo "its CLIENT LIST shows no Sentinel; check their password, and that they may run CLIENT SETNAME"; return; }
   for user in $users; do
-    # The last five are one transaction, which fails as a whole.
-    for command in PING INFO MULTI 'SLAVEOF NO ONE' 'CONFIG REWRITE' 'CLIENT KILL TYPE normal' EXEC; do
+    for command in "${@:3}"; do
       # shellcheck disable=SC2086  # the words of a command
-      case $(cli "$1" ACL DRYRUN "$user" $command 2>&1) in
-        NOPERM*) echo "this shell's user may not run ACL DRYRUN to see whether they can"; return ;;
-        *'no permissions'* | *'not found'*) echo "their user $user can't run $command there"; return ;;
+      case $("$client" "$node" ACL DRYRUN "$user" $command 2>&1) in
+        NOPERM*) echo "$blind"; return ;;
+        *'no permissions'* | *'not found'*) echo "the Sentinels' user $user can't run ${command%% 0*} there"; return ;;
       esac
     done
   done
@@ -166,10 +194,10 @@ promotion_obstacle() {
 # predict_cluster_failover: print why a master with slots couldn't be replaced.
 predict_cluster_failover() {
   local CLI_LIMIT=5 id address flags master ranges other link loss found slot_masters=()
-  local -A id_at=() replicas_of=() seen_as=() flags_of=() is_judged=()
+  local -A id_at=() replicas_of=() seen_as=() flags_of=() is_judged=() timeout_of=()
   while read -r id address _ master _ ranges; do
     id_at[$address]=$id replicas_of[$master]+=" $address"
-    [[ $ranges != [0-9]* ]] || slot_masters+=("$address")
+    [[ $ranges != [0-9]* ]] || { slot_masters+=("$address"); timeout_of[$address]=$(setting "$address" cluster-node-timeout); }
     # Each node's own view counts, because a vote is asked for and given over the bus.
     while read -r other _ flags master _ _ _ link _; do
       [[ $flags != myself* ]] || flags_of[$address]=$flags
@@ -184,14 +212,17 @@ predict_cluster_failover() {
     done <<< "$(losses "$address" "${!id_at[@]}")"
     [[ -z $found || ${is_judged[$found]-} ]] || { echo "$found"; is_judged[$found]=yes; }
   done
+  ((${#is_judged[@]})) || timeouts_note cluster-node-timeout
 }
 
 # cluster_loss_problems LOSS MASTER: judge as clusterHandleSlaveFailover does in Redis's source. Needs the caller's variables.
 cluster_loss_problems() {
-  local id=${id_at[$2]} voters left node voter votes why reasons='' has_successor=''
+  local id=${id_at[$2]} voters left node voter votes delay why reasons='' has_successor=''
   mapfile -t voters < <(survivors "$1" "${slot_masters[@]}")
   ((${#voters[@]} * 2 > ${#slot_masters[@]})) ||
     { loss_problem "$1" "only ${#voters[@]} of ${#slot_masters[@]} masters would be left to vote, which is no majority"; return; }
+  # The master counts as failed when the last voter that a majority needs has timed out.
+  delay=$(for voter in "${voters[@]}"; do echo "${timeout_of[$voter]:-0}"; done | sort -n | sed -n "$((${#slot_masters[@]} / 2 + 1))p")
   # shellcheck disable=SC2086  # a list of addresses
   mapfile -t left < <(survivors "$1" ${replicas_of[$id]-})
   for node in "${left[@]}"; do
@@ -204,10 +235,21 @@ cluster_loss_problems() {
       reasons+="; not $node, because it has cluster-replica-no-failover yes"
     elif ((votes * 2 <= ${#slot_masters[@]})); then
       reasons+="; not $node, because only $votes of the voting masters know and reach it"
+    elif is_too_stale "$node" "$delay"; then
+      reasons+="; not $node, because its data would be too old after a voter's cluster-node-timeout of $delay ms"
     else
       has_successor=yes why=$(write_obstacle "$node" $((${#left[@]} - 1)))
       [ -z "$why" ] || loss_problem "$1" "$node could take over and refuse writes, because $why"
     fi
   done
   [ "$has_successor" ] || loss_problem "$1" "no replica could replace $2${reasons:-, because none would be left}"
+}
+
+# is_too_stale NODE DELAY: this replica would give up if the masters took so many milliseconds to flag its own.
+is_too_stale() {
+  local timeout factor period
+  timeout=$(setting "$1" cluster-node-timeout) factor=$(setting "$1" cluster-replica-validity-factor)
+  period=$(setting "$1" repl-ping-replica-period)
+  # A voter's timeout starts with its next PING, up to half a timeout after the loss.
+  ((factor > 0 && $2 * 3 / 2 - timeout > period * 1000 + timeout * factor))
 }

@@ -1,7 +1,5 @@
 """Read the addresses in a variable or an option, and find out what is at one."""
 
-from __future__ import annotations
-
 import os
 import re
 import socket

@@ -4,8 +4,6 @@ Python's audit events show each connection before it happens, in any thread. The
 uvloop's or a child process's, so neither may get a variable that leads to another server.
 """
 
-from __future__ import annotations
-
 import atexit
 import errno
 import os

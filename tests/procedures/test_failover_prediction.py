@@ -43,6 +43,7 @@ class Case:
     problem: str = ""
     evidence: str = ""
     loses_host: bool = True
+    keeps_timeouts: bool = False
     servers: tuple = (A, B, C)
     sentinels: tuple = (A, B, C)
     quorums: tuple = (2, 2, 2)
@@ -95,6 +96,11 @@ def reject_each_other(_, sentinels):
         until(lambda peers=peers: all(each["last-ok-ping-reply"] > 5000 for each in peers()))
 
 
+def forbid_votes(_, sentinels):
+    for sentinel in sentinels:
+        sentinel.call("ACL SETUSER default -sentinel|is-master-down-by-addr")
+
+
 def lock_out_the_follower(replicas, sentinels):
     lock_out(1)(replicas, sentinels)
     replicas[1].call("CONFIG SET min-replicas-to-write 1")
@@ -114,6 +120,8 @@ def forget(replicas, masters):
 
 NEVER, FULL = "CONFIG SET replica-priority 0", "CONFIG SET maxmemory 1"
 NEEDS_ONE, NEEDS_TWO = (f"CONFIG SET min-replicas-to-write {count}" for count in (1, 2))
+IMPATIENT = "CONFIG SET cluster-node-timeout 2000 repl-ping-replica-period 1 "
+IMPATIENT += "cluster-replica-validity-factor"
 NO_FAILOVER = "CONFIG SET cluster-replica-no-failover yes"
 
 SENTINEL_CASES = {
@@ -143,6 +151,7 @@ SENTINEL_CASES = {
         problem="none would be left", evidence=NO_REPLICA, servers=(A, A)
     ),
     "sentinels-reject-each-other": Case(reject_each_other, "from each other", SDOWN),
+    "votes-forbidden": Case(forbid_votes, "IS-MASTER-DOWN-BY-ADDR", SDOWN),
     "quorum-of-all": Case(problem="less than their quorum", evidence=SDOWN, quorums=(3, 3, 3)),
     "quorum-of-all-elsewhere": Case(sentinels=(B, C, D), quorums=(3, 3, 3)),
     "one-quorum-in-reach": Case(quorums=(3, 3, 2)),
@@ -160,7 +169,11 @@ CLUSTER_CASES = {
     "min-replicas": Case(send(NEEDS_ONE), "min-replicas-to-write 1", WON),
     "maxmemory": Case(send(FULL), "over its maxmemory", WON),
     "failed-save": Case(fail_to_save, "MISCONF", WON),
-    "voter-forgot-replica": Case(forget, "know and reach it|no connected replica", FAILED),
+    "voter-forgot-replica": Case(
+        forget, "know and reach it|no connected replica|none would be left", FAILED
+    ),
+    "data-too-old": Case(send(f"{IMPATIENT} 1"), "too old", FAILED, keeps_timeouts=True),
+    "data-never-too-old": Case(send(f"{IMPATIENT} 0"), keeps_timeouts=True),
     "two-masters": Case(problem="no majority", evidence=STUCK, shards=((A, B), (B, A))),
     "majority-on-one-host": Case(
         problem="the host .*no majority", evidence=STUCK, shards=((A, B), (A, C), (C, B))
@@ -265,7 +278,7 @@ def test_check_cluster_predicts_the_failover(host, name):
     case.change(replicas, [shard[0] for shard in shards])
 
     is_ok = check(host, "check_cluster", case, SEED_NODE=master)
-    for node in nodes:
+    for node in [] if case.keeps_timeouts else nodes:
         node.call("CONFIG SET cluster-node-timeout 2000")
     assert fails_over(case, master, nodes) == is_ok
 
@@ -277,6 +290,13 @@ def test_a_rehearsal_on_one_address_counts_on_losing_a_sentinel_but_not_the_host
     sentinels = [host.sentinel(master, quorum=2) for _ in range(3)]
     variables = {"SERVERS": f"{master} {replica}", "SENTINELS": " ".join(map(str, sentinels))}
     assert "its loss wasn't checked" in host.run("wait_until check_sentinel", **variables)
+    sentinels[0].call("SENTINEL SET mymaster down-after-milliseconds 3600000")
+    assert f"NOTE: {sentinels[0]} has down-after" in host.run("check_sentinel", **variables)
+    for right in ("client|list", "acl|dryrun"):
+        for server in (master, replica):
+            server.call(f"ACL SETUSER checker reset on >{PASSWORD} ~* +@all -{right}")
+        output = host.run("check_sentinel", status=1, ADMIN_USER="checker", **variables)
+        assert re.search(rf"this shell's user needs .*\+{re.escape(right)}", output)
     for sentinel in sentinels:
         sentinel.call("SENTINEL SET mymaster quorum 3")
     assert "less than their quorum" in host.run("check_sentinel", status=1, **variables)

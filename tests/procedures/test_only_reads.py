@@ -26,7 +26,7 @@ SERVER_READS = (
 VALKEY_READS = ("CLUSTER GETSLOTMIGRATIONS",)
 SENTINEL_READS = (
     *("INFO", "PING", "SENTINEL MASTER", "SENTINEL REPLICAS", "SENTINEL SENTINELS"),
-    *("SENTINEL CKQUORUM", "SENTINEL GET-MASTER-ADDR-BY-NAME"),
+    *("SENTINEL CKQUORUM", "SENTINEL GET-MASTER-ADDR-BY-NAME", "CLIENT LIST", "ACL DRYRUN"),
 )
 READS = (*SERVER_READS, *VALKEY_READS, *SENTINEL_READS, "CLUSTER MIGRATION STATUS")
 READING_MODES = ("--rdb", "--cluster check")
@@ -39,6 +39,7 @@ REVIEWED = {
     ("try_writes", """printf 'SETRANGE runbook:%s 0 ""\\n' {1..50} | CLI_LIMIT=30 cli"""),
     ("triage_sentinel", 'in REPLICAS SENTINELS; do sentinel "$1" SENTINEL "$name"'),
     ("require_diskless", "REPLCONF capa eof 2>&1"),  # which changes only its own connection
+    ("predict_sentinel_failover", 'denied_to_sentinels sentinel "$watcher"'),  # only a DRYRUN
     ("back_up", 'rm -f -- "$part"'),
     ("back_up", 'sync_from_valkey "$1" 2>&1 > "$part"'),
     ("back_up", 'mv -nT -- "$part" "$2"'),

@@ -229,6 +229,7 @@ def test_the_option_allows_only_its_server(run, real, allowed, refused):
 @pytest.mark.parametrize("text", ["6380", "cache", "", "postgres://db:5432"])
 def test_the_option_needs_an_address(run, text):
     result = run("", f"--redislab-allow={text}")
+    assert result.ret == pytest.ExitCode.USAGE_ERROR
     result.stderr.fnmatch_lines(["*--redislab-allow: expected HOST:PORT*"])
 
 
