@@ -293,6 +293,8 @@ def _seed_count(text: str) -> int:
 
 
 def _servers(text: str) -> list[Address]:
+    if "/" in text and ":" not in text:
+        return [Address(str(paths.absolute(text)), 0)]
     if not (re.search(r":(\d+|\*)|/", text) and (found := addresses_in(text))):
         raise argparse.ArgumentTypeError("expected HOST:PORT, a redis:// URL or a socket's path")
     return found

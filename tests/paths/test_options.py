@@ -86,6 +86,9 @@ def text_read_for(parser, action, path):
             found = Path(deployment_arguments(parsed, prefix)["program"])
             assert found.is_absolute()
             return found.read_text("utf-8")
+        case "redislab_allow":
+            (socket,) = action.type(path)
+            return Path(socket.host).read_text("utf-8")
         case "key":
             return load_key(path, may_create=False)[0]
         case "trace":
