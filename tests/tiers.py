@@ -45,6 +45,7 @@ OTHER_PROGRAMS = (
 # These take long. They start first, in this order, so that no worker is left alone with one at
 # the end. A worker claims its next file early, so two of the longest must not go to the same one.
 LONGEST_FILES = (
+    "test_failover_prediction.py",
     "test_exercises.py",
     "test_jupyterlab.py",
     "test_switchovers.py",

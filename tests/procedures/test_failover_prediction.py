@@ -270,9 +270,6 @@ def test_check_cluster_predicts_the_failover(host, name):
     nodes = [node for shard in shards for node in shard]
     for node in nodes:
         node.call("CONFIG SET cluster-node-timeout 10000")  # which makes them gossip more often
-    for _, *followers in shards:
-        for node in followers:
-            host.run(f"wait_until is_ready_replica {node}", SEED_NODE=master)
     host.run("wait_until check_cluster --switching", SEED_NODE=master)
     master.client.set("{b}", "x" * 200_000)
     case.change(replicas, [shard[0] for shard in shards])

@@ -62,8 +62,10 @@ def reporting_version(node, version):
 @on_every_server()
 @pytest.mark.parametrize("deploy", [with_sentinel, in_a_cluster])
 def test_every_check_fails_on_each_risk(host, deploy):
-    master, replica, variables = deploy(host)
-    own = ["check_cluster"] if deploy is in_a_cluster else ["check_replication", "check_sentinel"]
+    is_cluster = deploy is in_a_cluster
+    # One shard shows these risks, although no other master could vote in its failover.
+    master, replica, variables = deploy(host, shards=1) if is_cluster else deploy(host)
+    own = ["check_cluster --switching"] if is_cluster else ["check_replication", "check_sentinel"]
     checks = ["triage", *own]
     master.call(f"CONFIG SET {certificate(host, 31)}")
 
@@ -73,8 +75,9 @@ def test_every_check_fails_on_each_risk(host, deploy):
             assert [each for _, each in found] == [title], (check, found)
             assert text in found[0][0]
 
-    for check in checks:
+    for check in own:
         assert problems(host, f"wait_until {check}", **variables) == []
+    host.wait_for_triage(*["A failover would fail"] * is_cluster)
 
     older = reporting_version(replica, "redis_version:6.2.0")
     assert_each_fails("Upgrade", f"(redis 6.2 on {replica}; ", older)

@@ -248,9 +248,9 @@ def with_sentinel(host, *settings):
     return master, replica, {"SERVERS": f"{master} {replica}", "SENTINELS": host.sentinel(master)}
 
 
-def in_a_cluster(host):
-    """Start a Cluster of three shards. Return the first's servers, and the check's variables."""
-    (master, replica), *_ = start_cluster(host, [[HOST, HOST]] * 3)
+def in_a_cluster(host, shards=3):
+    """Start a Cluster. Return the first shard's servers, and the check's variables."""
+    (master, replica), *_ = start_cluster(host, [[HOST, HOST]] * shards)
     return master, replica, {"SEED_NODE": master}
 
 
@@ -269,6 +269,14 @@ def start_cluster(host, layout):
     for master, *replicas in shards:
         for replica in replicas:
             host.run(f"wait_until cli {replica} -e CLUSTER REPLICATE $(id_of {master})")
+
+    def is_formed(node):  # cheaper than polling with the shell
+        view = node.call("CLUSTER NODES").decode()
+        has_roles = (view.count("master"), view.count("\n")) == (len(shards), len(nodes))
+        is_linked = node.field("master_link_status") in {None, "up"}
+        return has_roles and is_linked and b"cluster_state:ok" in node.call("CLUSTER INFO")
+
+    until(lambda: all(map(is_formed, nodes)), seconds=60)
     return shards
 
 
