@@ -6,6 +6,8 @@ from redislab.deployment.topologies import TOPOLOGIES
 from tests.prerequisites import needs
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.integration
+
 # The patches come first, so that the lab's modules are imported under them.
 SPIES = """
 from contextlib import ExitStack
@@ -70,14 +72,12 @@ def test_search(redis_url, find_race):
 PATCHES = pytest.mark.parametrize("patches", [SPIES, MOCKS], ids=["spies", "mocks"])
 
 
-@pytest.mark.integration
 @PATCHES
 def test_a_simulation_has_clients_of_its_own(project, patches):
     project.makepyfile(patches + FAULTS)
     project.runpytest_subprocess("-p", "redislab.testing").assert_outcomes(passed=5)
 
 
-@pytest.mark.integration
 @PATCHES
 @pytest.mark.parametrize("world", ["live", pytest.param("redis", marks=pytest.mark.redis)])
 @pytest.mark.parametrize("topology", sweep(TOPOLOGIES, always=["single"]))
