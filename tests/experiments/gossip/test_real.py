@@ -4,6 +4,7 @@ import pytest
 
 from redislab.experiments.gossip import analysis
 from redislab.experiments.gossip.real import SLOTS, BusLab
+from redislab.wire.bus import GOSSIP_BYTES
 
 pytestmark = pytest.mark.redis
 
@@ -25,9 +26,11 @@ def test_real_bus_traffic_matches_the_model_and_a_failure_is_detected():
         assert messages == pytest.approx(measured.pings + measured.pongs, rel=0.1)
         length = sum(size * count for (_, size), count in metered.items()) / messages
         # The model follows 7.0. Messages also carry a shard ID since 7.2, and a secret since 8.0.
-        size = max(each for _, each in lab.sizes)
+        [((_, size), _)] = metered.most_common(1)
         extensions = {48, 96} if lab.server.version >= (7, 2) else {0}
         assert size - analysis.message_bytes(8) in extensions
+        # Others differ by whole gossip entries, as for each node that a stall has made suspect.
+        assert {(each - size) % GOSSIP_BYTES for _, each in metered} == {0}
         assert length == pytest.approx(size, rel=0.02)
         assert measured.bytes > 0
         complete_bytes = sum(size * count for (_, size), count in lab.sizes.items())
