@@ -3,7 +3,7 @@
 # Install this file as /etc/redis-functions.sh, and load it with `source`, which changes nothing.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=3.1.0+a7930a76
+export REDIS_FUNCTIONS_VERSION=3.1.0+b40a039e
 
 # ---- Reach a node ----
 
@@ -450,6 +450,9 @@ master() {
   return 1
 }
 
+# master_field SENTINEL NAME: print one field of SENTINEL MASTER.
+master_field() { sentinel "$1" SENTINEL MASTER "$MASTER_NAME" | paste - - | awk -v name="$2" '$1 == name { print $2 }'; }
+
 # setting NODE NAME: print one of a server's settings, or nothing if it doesn't answer.
 setting() { cli "$1" CONFIG GET "$2" 2> /dev/null | sed -n 2p || true; }
 
@@ -518,7 +521,7 @@ check_sentinel() {
 sentinels_name() {
   local CLI_LIMIT=5 node found=''
   for node in $(live_sentinels); do
-    found="$(master "$node") $(sentinel "$node" SENTINEL MASTER "$MASTER_NAME" | grep -A1 -x flags | tail -n 1)"
+    found="$(master "$node") $(master_field "$node" flags)"
     [ "$found" = "$1 master" ] || { echo "The Sentinel $node has $found"; return 1; }
   done
   [ "$found" ]
@@ -1069,9 +1072,6 @@ predict_sentinel_failover() {
   done
   timeouts_note down-after-milliseconds
 }
-
-# master_field SENTINEL NAME: print one field of SENTINEL MASTER.
-master_field() { sentinel "$1" SENTINEL MASTER "$MASTER_NAME" | paste - - | awk -v name="$2" '$1 == name { print $2 }'; }
 
 # sentinel_loss_problems LOSS: judge the election, and then each possible leader's choice. Needs the caller's variables.
 sentinel_loss_problems() {

@@ -20,6 +20,9 @@ master() {
   return 1
 }
 
+# master_field SENTINEL NAME: print one field of SENTINEL MASTER.
+master_field() { sentinel "$1" SENTINEL MASTER "$MASTER_NAME" | paste - - | awk -v name="$2" '$1 == name { print $2 }'; }
+
 # setting NODE NAME: print one of a server's settings, or nothing if it doesn't answer.
 setting() { cli "$1" CONFIG GET "$2" 2> /dev/null | sed -n 2p || true; }
 
@@ -88,7 +91,7 @@ check_sentinel() {
 sentinels_name() {
   local CLI_LIMIT=5 node found=''
   for node in $(live_sentinels); do
-    found="$(master "$node") $(sentinel "$node" SENTINEL MASTER "$MASTER_NAME" | grep -A1 -x flags | tail -n 1)"
+    found="$(master "$node") $(master_field "$node" flags)"
     [ "$found" = "$1 master" ] || { echo "The Sentinel $node has $found"; return 1; }
   done
   [ "$found" ]

@@ -91,9 +91,6 @@ predict_sentinel_failover() {
   timeouts_note down-after-milliseconds
 }
 
-# master_field SENTINEL NAME: print one field of SENTINEL MASTER.
-master_field() { sentinel "$1" SENTINEL MASTER "$MASTER_NAME" | paste - - | awk -v name="$2" '$1 == name { print $2 }'; }
-
 # sentinel_loss_problems LOSS: judge the election, and then each possible leader's choice. Needs the caller's variables.
 sentinel_loss_problems() {
   local voters count watcher other quorum votes silent has_leader='' why=''
